@@ -3,10 +3,7 @@
 use std::{io::Write as _, path::PathBuf};
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use minidlt_client::{
-    block_on,
-    proofs::statements::{Question, fetch},
-};
+use minidlt_client::{block_on, proofs::statements::Question};
 use minidlt_protocol::{
     books::Control,
     calendar::parse_end,
@@ -18,7 +15,7 @@ use minidlt_wire::BalanceProofQuery;
 use super::statement::{bound, told};
 use crate::{
     failure::Failure,
-    flags::connect::ConnectNode,
+    flags::{connect::ConnectNode, printable::Printable},
     say::{self, one_line},
 };
 
@@ -61,18 +58,21 @@ pub struct ProofCommand {
     /// Write to this file
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    #[command(flatten)]
+    printable: Printable,
 }
 
 impl ProofCommand {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, book, account, outstanding, asset, at, since, until, value_date, control, out } = self;
+        let Self { connect, book, account, outstanding, asset, at, since, until, value_date, control, out, printable } =
+            self;
         let asset = asset.unwrap_or_default();
         let (since, at) = (since.or(until.and(Some(Timestamp::from_millis(0)))), at.or(until));
         let summary = block_on(async {
             let session = connect.session()?.for_book(&book).await?;
             let account = account.or_else(|| (!outstanding).then(|| session.user.identity.organisation.to_string()));
             let question = Question::Balance(BalanceProofQuery { account, asset, since, at, value_date, control });
-            fetch(session, &book, &question, &out, &mut ()).await
+            printable.fetch_statement(session, &book, &question, &out, &mut ()).await
         })?;
         Ok(writeln!(say::lines(), "{}: {}", one_line(&out.display().to_string()), told(&summary))?)
     }

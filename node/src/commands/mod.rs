@@ -22,6 +22,7 @@ mod encrypt_key;
 mod endorse;
 mod export;
 mod genesis;
+mod inbox;
 mod init;
 mod join;
 mod keygen;
@@ -92,6 +93,7 @@ commands! {
     }
     "Working with records" {
         Submit(submit::flags::Submit),
+        Inbox(inbox::InboxCommand),
         Record(record::RecordCommand),
         Proposals(proposals::ProposalsCommand),
         Documents(documents::Documents),

@@ -110,9 +110,7 @@ impl Set {
 }
 
 fn is_used(name: &Name) -> bool {
-    policies::is_used(name.as_str())
-        || name.as_str() == policies::HOSTED_MEMBERS
-        || Agreement::of_policy(name).is_some()
+    policies::IN_USE.contains(&name.as_str()) || Agreement::of_policy(name).is_some()
 }
 
 impl Explain {

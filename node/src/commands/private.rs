@@ -171,9 +171,16 @@ impl Show {
         let until = until.map(|until| format!(" until {}", rfc3339(until))).unwrap_or_default();
         // The node does not tell to whom it was given since.
         say::note(format_args!("its author named these holders: {holders}{until}"));
-        if let Some(keyed) = private.keyed {
+        if let Some(keyed) = &private.keyed {
             let revision = keyed.revision();
             say::note(format_args!("this is revision {revision}; minidlt record show tells whether it is superseded"));
+        }
+        if self.save.is_some() && content.attachments.is_empty() {
+            say::warn("nothing is saved: this revision has no attachments");
+            for document in latest(&node, &id, &private).await.iter().flat_map(|record| &record.documents) {
+                let (name, id) = (&document.name, document.transaction);
+                say::note(format_args!("another revision has {name}: minidlt private show {id} --save DIR"));
+            }
         }
         if let Some(directory) = &self.save {
             let failed = |reason| ClientError::File { path: directory.clone(), action: "be made", reason };

@@ -2,11 +2,7 @@
 
 use std::{io::Write as _, path::PathBuf};
 
-use minidlt_client::{
-    Progress as _, block_on,
-    proofs::statements::{Question, fetch},
-    time::parse_time,
-};
+use minidlt_client::{Progress as _, block_on, proofs::statements::Question, time::parse_time};
 use minidlt_protocol::{
     statement::Summary,
     types::{Name, Timestamp},
@@ -16,7 +12,7 @@ use minidlt_wire::{ProblemKind, RecordStatementQuery, StatementQuery};
 use super::record;
 use crate::{
     failure::Failure,
-    flags::connect::ConnectNode,
+    flags::{connect::ConnectNode, printable::Printable},
     progress::Meter,
     say::{self, one_line},
 };
@@ -54,11 +50,13 @@ pub struct StatementCommand {
     /// Write to this file
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    #[command(flatten)]
+    printable: Printable,
 }
 
 impl StatementCommand {
     pub fn run(self) -> Result<(), Failure> {
-        let Self { connect, record_type, since, until, organisation, key, private_to, disclose, out } = self;
+        let Self { connect, record_type, since, until, organisation, key, private_to, disclose, out, printable } = self;
         let [holders, disclose] = [private_to, disclose].map(|lists| (!lists.is_empty()).then(|| lists.join(",")));
         let question = match key {
             Some(key) => Question::Record(key, RecordStatementQuery { holders, disclose, private: None }),
@@ -67,14 +65,14 @@ impl StatementCommand {
         let mut meter = Meter::new("records");
         let fetched = block_on(async {
             let session = connect.session()?;
-            let first = fetch(session.clone(), &record_type, &question, &out, &mut meter).await;
+            let first = printable.fetch_statement(session.clone(), &record_type, &question, &out, &mut meter).await;
             let is_missing = first.as_ref().is_err_and(|error| error.is(ProblemKind::NotFound));
             let Question::Record(key, query) = &question else { return first };
             if !is_missing || query.holders.is_some() {
                 return first;
             }
             let private = Question::Record(key.clone(), RecordStatementQuery { private: Some(true), ..query.clone() });
-            match fetch(session, &record_type, &private, &out, &mut meter).await {
+            match printable.fetch_statement(session, &record_type, &private, &out, &mut meter).await {
                 Err(error) if !error.is(ProblemKind::AmbiguousKey) && !error.is(ProblemKind::NotFound) => {
                     say::note(format_args!("private records were not searched: {error}"));
                     first

@@ -2,6 +2,7 @@
 
 mod documents;
 mod finding;
+mod printable;
 mod statements;
 
 use std::{
@@ -48,8 +49,8 @@ use crate::{
 
 /// Verify receipts, statements and other proofs offline
 ///
-/// Also accepts proofs of records, states, proposals and findings. Only the genesis file is needed. Exits with 1 if
-/// any proof is invalid, otherwise with 2 if any cannot be read.
+/// Also accepts printable files, and proofs of records, states, proposals and findings. Only the genesis file is
+/// needed. Exits with 1 if any proof is invalid, otherwise with 2 if any cannot be read.
 #[derive(Debug, clap::Args)]
 pub struct VerifyReceipt {
     /// The receipts and proofs to verify
@@ -120,7 +121,15 @@ impl VerifyReceipt {
             }
         };
         let ok = |proven: String| writeln!(say::lines(), "ok: {proven}");
-        for file in &self.files {
+        for given in &self.files {
+            let contained = match printable::contained_proof(given, &genesis) {
+                Ok(contained) => contained,
+                Err(flaw) => {
+                    tell(Err(flaw));
+                    continue;
+                }
+            };
+            let file = contained.as_ref().map_or(given.as_path(), |proof| proof.path());
             if !is_statement(file) {
                 tell(verify_with(file, &genesis, self.show, &mut documents).map(ok));
                 continue;
@@ -135,7 +144,7 @@ impl VerifyReceipt {
                         tell(statements::show(file, &genesis, &summary));
                     }
                     documents = compared;
-                    periods.push((file.clone(), summary));
+                    periods.push((given.clone(), summary));
                 }
             }
         }

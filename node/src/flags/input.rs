@@ -18,7 +18,7 @@ use serde_json::Value;
 use super::names::{Names, trimmed};
 use crate::say;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, PartialEq, clap::Args)]
 #[command(next_help_heading = "Input format")]
 pub struct InputFlags {
     /// Input format: json (an object, an array or a sequence of objects), jsonl, csv (also with semicolons, tabs or
@@ -65,6 +65,10 @@ type Encoding = &'static text::Encoding;
 type Rows = (u64, Option<u64>);
 
 impl InputFlags {
+    pub fn is_given(&self) -> bool {
+        *self != Self::default()
+    }
+
     /// The options, with the schema of the record type.
     pub fn options(&self, schema: Option<&Value>, allows_private: bool) -> Result<Options, ClientError> {
         let (text, number) = (self.text.concat(), self.number.concat());

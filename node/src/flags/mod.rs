@@ -7,6 +7,7 @@ pub mod input;
 pub mod keys;
 pub mod names;
 pub mod policy;
+pub mod printable;
 pub mod privacy;
 pub mod proof;
 pub mod settings;

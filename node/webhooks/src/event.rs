@@ -33,8 +33,9 @@ pub const CONTROL: &str = "control.changed";
 pub const CLOSED: &str = "book.closed";
 pub const PROPOSAL: &str = "proposal.waiting";
 pub const ENDED: &str = "proposal.ended";
-pub const KINDS: [&str; 12] =
-    [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, CONTROL, CLOSED, PROPOSAL, ENDED];
+pub const STEP: &str = "step.waiting";
+pub const KINDS: [&str; 13] =
+    [CREATED, AMENDED, CANCELLED, PRIVATE, SHARED, PURGED, EMITTED, MOVED, CONTROL, CLOSED, PROPOSAL, ENDED, STEP];
 
 /// The private revisions of a transaction that subscriptions ask for.
 #[derive(Default)]

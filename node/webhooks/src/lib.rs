@@ -21,6 +21,7 @@ mod receiver;
 mod secrets;
 mod settings;
 mod status;
+mod steps;
 mod subscription;
 mod transfers;
 
@@ -98,6 +99,7 @@ impl Sender {
         let Err(error) = tokio::select! {
             ended = Feed::new(receiver, &self.session, &self.positions).run() => ended,
             never = proposals => Ok(never),
+            never = steps::announce(receiver, &self.session, &self.positions) => Ok(never),
         };
         if self.receivers.len() > 1 {
             let why =

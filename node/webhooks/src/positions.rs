@@ -50,6 +50,9 @@ pub struct Bookmark {
     /// The proposals of or for the organisation whose end is still to be told.
     #[serde(default)]
     pub watched: BTreeSet<Hash>,
+    /// The steps that were announced, and still wait.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub steps: BTreeSet<Hash>,
 }
 
 pub struct Positions {

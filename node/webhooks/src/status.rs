@@ -34,6 +34,7 @@ pub enum Work {
     Sending,
     Blocks,
     Proposals,
+    Steps,
 }
 
 /// A failure that may pass.

@@ -21,7 +21,7 @@ use serde_json::json;
 
 use super::{
     controls::{ControlChange, includes},
-    event::{AMENDED, CLOSED, CONTROL, CREATED, EMITTED, Fact, KINDS, MOVED, PRIVATE},
+    event::{AMENDED, CLOSED, CONTROL, CREATED, EMITTED, Fact, KINDS, MOVED, PRIVATE, STEP},
 };
 
 #[derive(Deserialize)]
@@ -65,7 +65,7 @@ pub struct Subscription {
     account: Option<String>,
     asset: Option<String>,
     /// Whether events of records, balances or controls include private ones, with their content.
-    private: bool,
+    pub private: bool,
 }
 
 impl TryFrom<Entry> for Subscription {
@@ -85,9 +85,16 @@ impl TryFrom<Entry> for Subscription {
         let is_like = |kind: &str| family(&event) == family(kind);
         let is_of_account = is_like(MOVED) || is_like(CONTROL);
         let misplaced = [
-            ("type", record_type.is_some() && !is_like(CREATED) && !is_of_account && !covers(&event, PRIVATE)),
+            (
+                "type",
+                record_type.is_some()
+                    && !is_like(CREATED)
+                    && !is_of_account
+                    && !covers(&event, PRIVATE)
+                    && !is_like(STEP),
+            ),
             ("where", !conditions.is_empty() && !is_like(CREATED)),
-            ("private", private && !is_like(CREATED) && !is_of_account),
+            ("private", private && !is_like(CREATED) && !is_of_account && !is_like(STEP)),
             ("changed", changed.is_some() && event != AMENDED),
             ("contract", contract.is_some() && !is_like(EMITTED)),
             ("name", name.is_some() && !is_like(EMITTED)),
@@ -127,8 +134,13 @@ impl Subscription {
 
     pub fn wants_content(&self, PrivateRecord { record_type, consent, .. }: &PrivateRecord) -> bool {
         self.private
+            && !self.covers(STEP)
             && (consent.is_some() || !(self.covers(MOVED) || self.covers(CONTROL)))
             && (self.filter.record_type.is_none() || self.filter.record_type == *record_type)
+    }
+
+    pub fn wants_steps_of(&self, record_type: &Name) -> bool {
+        self.covers(STEP) && self.filter.passes(Some(record_type), None)
     }
 
     /// The type, contract or book that it names.

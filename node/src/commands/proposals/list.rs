@@ -168,6 +168,16 @@ impl List {
     }
 }
 
+/// The entry of each proposal that asks for the user's signature.
+pub async fn asking(node: &NodeClient) -> Result<Vec<String>, ClientError> {
+    let proposals = node.proposals_with_gaps(Some(Folder::AsksYou), None).await?.answer.proposals;
+    let keys = Keys::of_node(node).await;
+    let private = amendments(&proposals, BTreeMap::new(), &keys, node).await?;
+    let names = node.display_names().await?;
+    let private_of = |proposal: &Proposal| private.get(&proposal.id).map_or(&[][..], Vec::as_slice);
+    Ok(proposals.iter().map(|proposal| entry(proposal, private_of(proposal), &keys, &names)).collect())
+}
+
 /// A list is a node's word, and leaves much out. What people sign by is read from the signed bytes of each.
 async fn write_review(
     proposals: &[Proposal],

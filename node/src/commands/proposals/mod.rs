@@ -1,7 +1,7 @@
 //! `minidlt proposals`: transactions that wait at the nodes for the endorsements of people.
 
 mod answer;
-mod list;
+pub mod list;
 mod replacement;
 mod selection;
 mod show;

@@ -20,6 +20,7 @@ use crate::{
     flags::{
         completeness::Completeness,
         connect::ConnectNode,
+        printable::Printable,
         proof::ProofFlags,
         time::{Given, moment},
     },
@@ -95,6 +96,8 @@ pub struct Proof {
     /// Disclose these fields of a private record, in addition to its key
     #[arg(long, value_name = "FIELD,…")]
     disclose: Vec<String>,
+    #[command(flatten)]
+    printable: Printable,
 }
 
 impl Show {
@@ -192,13 +195,14 @@ impl Proof {
                 (self.privacy.query(&session), &session.user.genesis);
             let disclose = (!self.disclose.is_empty()).then(|| self.disclose.join(","));
             let query = RecordProofQuery { holders, private, disclose };
-            match records::fetch_with(&node, record_type, key, &query, genesis).await {
+            let text = match records::fetch_with(&node, record_type, key, &query, genesis).await {
                 // Nodes of release 0.3 prove only public records.
                 Err(error) if error.is(ProblemKind::BadRequest) && private.is_some() && query.disclose.is_none() => {
                     records::fetch(&node, record_type, key, genesis).await
                 }
                 fetched => fetched,
-            }
+            };
+            self.printable.record_proof(text?, genesis)
         })?;
         self.proof.write(&text)
     }

@@ -35,7 +35,7 @@ pub struct Step {
     /// The new state
     state: String,
     /// Top-level fields that the step sets, and their values
-    #[arg(value_name = "FIELD=VALUE", value_parser = assignment)]
+    #[arg(value_name = "FIELD=VALUE", value_parser = step_value)]
     values: Vec<(String, String)>,
     /// Filter by a condition, where OP is eq, ge, gt, le or lt; if repeated, all must match
     #[arg(long = "where", value_name = "FIELD:OP:VALUE")]
@@ -46,6 +46,10 @@ pub struct Step {
     /// Also take the records that your organisation has not yet agreed to pay, issue or authorise; review them first
     #[arg(long)]
     consent: bool,
+}
+
+fn step_value(text: &str) -> Result<(String, String), String> {
+    assignment(text).map_err(|expected| format!("{expected}; to choose records, add --where FIELD:eq:VALUE"))
 }
 
 impl Step {

@@ -30,7 +30,7 @@ use crate::{
     say,
 };
 
-/// Sign and submit records from a spreadsheet, CSV or JSON file
+/// Sign and submit records from a spreadsheet, CSV, JSON or XML
 ///
 /// Reports the first ten rejected transactions with the reason and their position in the file, and every transaction
 /// that expired before it was committed ("dumped"). If interrupted, it reports the first ten undecided transactions,
@@ -49,6 +49,18 @@ use crate::{
 pub struct Submit {
     /// The input file, or - for standard input
     pub file: PathBuf,
+    /// With a mapping, further documents; a directory stands for its .xml and .json files
+    #[arg(value_name = "DOCUMENT")]
+    pub documents: Vec<PathBuf>,
+    /// Read XML or JSON documents by this mapping: en16931, camt.053, or your own file [default: for .xml, the
+    /// built-in one that fits]
+    ///
+    /// Each private record gets its document attached. See node/docs/use/e-invoices.md.
+    #[arg(long, value_name = "NAME|FILE", requires = "record_type", help_heading = "Documents")]
+    pub mapping: Option<String>,
+    /// CSV file with a column `organisation`, and others with each member's VAT numbers, IBANs or other identifiers
+    #[arg(long, value_name = "FILE", requires = "record_type", help_heading = "Documents")]
+    pub parties: Option<PathBuf>,
     /// Validate the file and preview its first records without submitting
     #[arg(long, conflicts_with_all = ["wait", "blocks", "receipts", "out"], help_heading = "Submitting")]
     pub check: bool,
@@ -153,6 +165,12 @@ fn keep_for(text: &str) -> Result<Duration, String> {
 }
 
 impl Submit {
+    /// Whether the input is read by a mapping.
+    pub fn is_mapped(&self) -> bool {
+        let is_document = |path: &PathBuf| has_extension(path, ["xml", "pdf"]) && self.reading.format.is_none();
+        self.mapping.is_some() || self.parties.is_some() || self.documents.iter().chain([&self.file]).any(is_document)
+    }
+
     pub fn waits(&self) -> bool {
         self.wait || self.blocks || self.receipts.is_some() || self.propose
     }
@@ -258,6 +276,10 @@ impl Submit {
         ));
         Hider::new(self.hash.concat(), &path).map(Some)
     }
+}
+
+pub fn has_extension(path: &Path, extensions: [&str; 2]) -> bool {
+    path.extension().is_some_and(|found| extensions.iter().any(|known| found.eq_ignore_ascii_case(known)))
 }
 
 fn default_openings(file: &Path) -> PathBuf {

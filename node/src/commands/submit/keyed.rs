@@ -27,7 +27,7 @@ use super::{
     flags::Submit,
     outcome::{MAX_IDS_PRINTED, RECEIPT_PATIENCE},
     preview::refuse,
-    propose::line_of,
+    propose::{Files, line_of},
 };
 use crate::{
     change::{
@@ -105,11 +105,16 @@ impl KeyedSubmission<'_> {
         self.check_attachments(survey.counts)?;
         let books = survey.plan.payments.iter().map(|payment| payment.book.clone());
         node.note_authorities(books, &AuthorityNotices::default()).await?;
-        flags.print_preview(&survey)?;
+        flags.print_preview(&survey, file)?;
         if flags.check {
             return Load::new(&sheet, survey).check_sent().map_err(Failure::failed);
         }
         self.deliver(&sheet, survey).await
+    }
+
+    fn all_files(&self) -> Files<'_> {
+        let attached = self.attached.iter().chain(self.file.originals().flatten()).cloned().collect();
+        Files { input: self.file, attached }
     }
 
     fn has_private_type(&self) -> bool {
@@ -166,7 +171,8 @@ impl KeyedSubmission<'_> {
             ClientError::Record(error) => list_faults(error),
             error => error,
         })?;
-        refuse(&survey.objections, &self.flags.file, self.file.name())?;
+        let path = if self.flags.is_mapped() { Path::new(self.file.name()) } else { &self.flags.file };
+        refuse(&survey.objections, path, self.file)?;
         Ok(survey)
     }
 
@@ -209,7 +215,8 @@ impl KeyedSubmission<'_> {
         }
         if flags.propose || people.is_none() {
             for group in load.sign_waiting(session).await? {
-                writeln!(say::out(), "{}", line_of(&group, 0)).map_err(Failure::failed)?;
+                writeln!(say::out(), "{}", line_of(&group, &self.file.describe(group.first), 0))
+                    .map_err(Failure::failed)?;
             }
         }
 
@@ -226,7 +233,7 @@ impl KeyedSubmission<'_> {
             return Err(Failure::failed(people));
         }
         if must_propose {
-            flags.propose_edits(&mut load, self.name, self.definition, self.attached, session).await?;
+            flags.propose_edits(&mut load, self.name, self.definition, &self.all_files(), session).await?;
             if load.left() == 0 && load.ids.is_empty() {
                 return Ok(());
             }
@@ -259,7 +266,7 @@ impl KeyedSubmission<'_> {
 
         let breaks = load.take_breaks();
         if !breaks.is_empty() {
-            flags.propose_changes(breaks, &load.places, sheet.record_type, sheet.documents, session).await?;
+            flags.propose_changes(breaks, &load.places, sheet.record_type, &self.all_files(), session).await?;
         }
         load.check_sent().map_err(stopped)?;
         if receipts.missing + receipts.bad > 0 {

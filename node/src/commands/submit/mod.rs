@@ -11,6 +11,7 @@ mod check;
 mod duplicates;
 pub mod flags;
 mod keyed;
+mod mapped;
 pub mod outcome;
 mod preview;
 mod propose;
@@ -39,6 +40,13 @@ impl Submit {
 
     async fn submit(self) -> Result<(), Failure> {
         let mut session = self.connect.session()?;
+        if self.is_mapped() {
+            return self.submit_documents(session).await;
+        }
+        if let Some(second) = self.documents.first() {
+            let what = format!("{}: several files need --mapping; submit sheets one at a time", second.display());
+            return Err(ClientError::Usage(what).into());
+        }
         // Errors in the input are reported before a node is asked. This also comes before signals are caught, because a
         // pipe may take long, and Ctrl-C must still end it.
         let input = input::open(&self.file, self.reading.format)?;

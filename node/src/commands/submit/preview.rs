@@ -8,6 +8,7 @@ use std::{
 use minidlt_client::{
     ClientError, counted,
     keyed::{Objections, Payment, Survey},
+    submission::input::InputFile,
 };
 
 use super::flags::Submit;
@@ -17,17 +18,22 @@ use crate::{change::commit::NeedsPeople, say};
 const PRINTED_PAYMENTS: usize = 20;
 
 impl Submit {
-    pub fn print_preview(&self, survey: &Survey) -> io::Result<()> {
+    pub fn print_preview(&self, survey: &Survey, file: &InputFile) -> io::Result<()> {
         // A load prints amendments and breaks when it gets to them.
         if self.check || self.asks_others() {
-            print_amendments(survey)?;
+            print_amendments(survey, file)?;
         }
         for (place, what) in survey.breaks.iter().filter(|_| self.check || self.out.is_some()) {
-            writeln!(say::out(), "{place}: break in {what}")?;
+            writeln!(say::out(), "{}: break in {what}", file.describe(*place))?;
         }
         self.print_payments(&survey.plan.payments);
         if self.check {
-            survey.first.iter().try_for_each(|record| writeln!(say::out(), "{record}"))?;
+            // The records of documents are printed as they are read.
+            survey
+                .first
+                .iter()
+                .filter(|_| !self.is_mapped())
+                .try_for_each(|record| writeln!(say::out(), "{record}"))?;
             if let Some(people) = &survey.waits_for
                 && !self.propose
             {
@@ -51,12 +57,12 @@ impl Submit {
 }
 
 /// Lists the rows that prevent the load, and says what to do.
-pub fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), ClientError> {
+pub fn refuse(objections: &Objections, path: &Path, file: &InputFile) -> Result<(), ClientError> {
     let &Objections { ref listed, differing, earlier, private, suspicious, count } = objections;
     if count == 0 {
         return Ok(());
     }
-    listed.iter().for_each(|(place, what)| say::note(format_args!("{file}: {place}: {what}")));
+    listed.iter().for_each(|(place, what)| say::note(format_args!("{}: {what}", file.locate(*place))));
     if count > listed.len() as u64 {
         say::note(format_args!("… and {} more", count - listed.len() as u64));
     }
@@ -72,9 +78,9 @@ pub fn refuse(objections: &Objections, path: &Path, file: &str) -> Result<(), Cl
     Err(ClientError::Content { path: path.into(), what: format!("{}; nothing was signed", kinds.join(", ")) })
 }
 
-fn print_amendments(survey: &Survey) -> io::Result<()> {
+fn print_amendments(survey: &Survey, file: &InputFile) -> io::Result<()> {
     let mut out = say::out();
-    survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{place}: amends {what}"))?;
+    survey.amendments.iter().try_for_each(|(place, what)| writeln!(out, "{}: amends {what}", file.describe(*place)))?;
     match survey.counts.amended.saturating_sub(survey.amendments.len() as u64) {
         0 => Ok(()),
         more => writeln!(out, "… and {more} more"),

@@ -10,7 +10,7 @@ use minidlt_client::{
     keyed::{Load, WaitingRows, differences},
     proposals::{Batch, Group, Proposer, check_public},
     signer::{Envelope, Private},
-    submission::Openings,
+    submission::{Openings, input::InputFile},
     time::now,
 };
 use minidlt_client_core::{load::Sending, sheet::Change};
@@ -39,6 +39,12 @@ use crate::{
     progress::Meter,
     say,
 };
+
+/// The input of keyed records, and the files that go with them.
+pub struct Files<'a> {
+    pub input: &'a InputFile,
+    pub attached: Vec<AttachmentFile>,
+}
 
 #[derive(Debug, Error)]
 #[error("{why}; so far {done} of {total} records wait in proposals; repeat the command to continue")]
@@ -126,7 +132,7 @@ impl Submit {
                 signed.map_err(|refusal| ClientError::Usage(format!("it would not be accepted: {refusal}")))
             };
             let batch = self.batch(self.proposer(session, &node, attached), name, &holders);
-            propose_rows(batch, waiting, &places, sign).await?;
+            propose_rows(batch, waiting, &places, &|place| place.to_string(), sign).await?;
         }
         Ok((!rest.is_empty())
             .then(|| Box::new(rest.into_iter().map(move |row| Ok(record_of(&row, &places)))) as Records))
@@ -181,7 +187,7 @@ impl Submit {
         load: &mut Load<'_>,
         record_type: &Name,
         definition: &RecordType,
-        attached: &[AttachmentFile],
+        files: &Files<'_>,
         session: &Session,
     ) -> Result<(), Failure> {
         let (node, _) = session.first_to_sign_for().await?;
@@ -197,7 +203,7 @@ impl Submit {
         let signer = self.signer(session, false).await?;
         load.send(slice::from_ref(&node), signer, first, &mut ()).await.map_err(Failure::failed)?;
         let rows = rows.into_iter().chain(load.take_breaks()).collect();
-        self.propose_changes(rows, &load.places, record_type, attached, session).await
+        self.propose_changes(rows, &load.places, record_type, files, session).await
     }
 
     pub async fn propose_changes(
@@ -205,21 +211,21 @@ impl Submit {
         rows: Vec<Change>,
         places: &[Place],
         record_type: &Name,
-        attached: &[AttachmentFile],
+        files: &Files<'_>,
         session: &Session,
     ) -> Result<(), Failure> {
         for Change { row, name, fields, .. } in rows.iter().filter(|row| row.is_break()) {
             let name = name.as_deref().unwrap_or_default();
             let fields = differences(fields);
-            writeln!(say::out(), "{}: break in {record_type} {name}: {fields}", places[*row])
+            writeln!(say::out(), "{}: break in {record_type} {name}: {fields}", files.input.describe(places[*row]))
                 .map_err(Failure::failed)?;
         }
         let (node, _) = session.first_to_sign_for().await?;
         let mut signer = self.signer(session, true).await?;
         let sign = |rows: &[Change]| signer.sign_changes(rows);
         let holders = self.holders(&session.user.identity);
-        let batch = self.batch(self.proposer(session, &node, attached), record_type, &holders);
-        propose_rows(Batch { is_keyed: true, ..batch }, rows, places, sign).await
+        let batch = self.batch(self.proposer(session, &node, &files.attached), record_type, &holders);
+        propose_rows(Batch { is_keyed: true, ..batch }, rows, places, &|place| files.input.describe(place), sign).await
     }
 
     fn proposer<'a>(&self, session: &'a Session, node: &'a NodeClient, attached: &'a [AttachmentFile]) -> Proposer<'a> {
@@ -238,11 +244,13 @@ async fn propose_rows(
     batch: Batch<'_>,
     rows: Vec<Change>,
     places: &[Place],
+    describe: &dyn Fn(Place) -> String,
     sign: impl FnMut(&[Change]) -> Result<Envelope, ClientError>,
 ) -> Result<(), Failure> {
     let mut tally = ProposalTally { total: rows.len(), most: batch.most, ..ProposalTally::default() };
     let mut progress = Meter::new("records");
-    let proposing = batch.propose_changes((rows, places), sign, |group| tally.add(&group, &mut progress));
+    let proposing =
+        batch.propose_changes((rows, places), sign, |group| tally.add(&group, &describe(group.first), &mut progress));
     let ended = Interrupts::listen()?.unless_told(proposing).await;
     progress.finish();
     let left = |why: String| NotProposed { why, done: tally.done, total: tally.total };
@@ -271,8 +279,8 @@ struct ProposalTally {
 }
 
 impl ProposalTally {
-    fn add(&mut self, group: &Group, progress: &mut Meter) {
-        progress.print(&line_of(group, self.total));
+    fn add(&mut self, group: &Group, first: &str, progress: &mut Meter) {
+        progress.print(&line_of(group, first, self.total));
         if let Some(refusal) = &group.proposal.refusal {
             progress.note(&format!("minidlt: warning: it would be refused now: {}", refusal.detail));
         }
@@ -310,7 +318,8 @@ fn record_of(row: &Change, places: &[Place]) -> Record {
     Record { place: places[row.row], value: value.unwrap_or(Value::Null) }
 }
 
-pub fn line_of(Group { proposal, first, rows, is_new, is_signed }: &Group, total: usize) -> String {
+/// `first` is the place of its first row.
+pub fn line_of(Group { proposal, rows, is_new, is_signed, .. }: &Group, first: &str, total: usize) -> String {
     let place = if *rows > 1 { format!("{first} and {} more", rows - 1) } else { first.to_string() };
     if *is_signed {
         return format!("{place}: {}", signed_equal(proposal));

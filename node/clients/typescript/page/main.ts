@@ -76,7 +76,7 @@ async function check(files: readonly File[]): Promise<void> {
   if (genesis === undefined) {
     say(...remarks, "Now choose the genesis file of the network, genesis.yaml. Every member of the network has it.");
   } else if (proofs.size === 0) {
-    say(...remarks, "Now choose the proofs: the .json or .statement files that you were given.");
+    say(...remarks, "Now choose the proofs: the .html, .json or .statement files that you were given.");
   } else {
     say(...(await showAll(genesis)));
   }
@@ -85,6 +85,11 @@ async function check(files: readonly File[]): Promise<void> {
 /** Returns whether it is a proof or a genesis file. */
 async function add(file: File): Promise<boolean> {
   const { name, size, lastModified } = file;
+  if (await isPrintable(file)) {
+    const html = await file.slice(0, MAX_FILE_BYTES).text();
+    proofs.set(html, { name, verify: (genesis) => verifyPrintable(html, name, genesis) });
+    return true;
+  }
   if (await isStatement(file)) {
     proofs.set(`${size} ${lastModified} ${name}`, { name, verify: (genesis) => verifyStatement(file, genesis) });
     return true;
@@ -140,6 +145,22 @@ async function resultOf({ name, verify }: Proof, genesis: Genesis): Promise<Resu
     const advice = adviceFor(error instanceof Error ? error : reason);
     return { item: item("bad", "✗ This proof is invalid", [create("p", advice), create("pre", reason)]) };
   }
+}
+
+/** Any proof with markup counts as one if a browser would show it. Other pages may be documents. */
+async function isPrintable(file: File): Promise<boolean> {
+  if (!/\.\w*htm\w*$/i.test(file.name) && (await file.slice(0, 2).text()) !== "<!") return false;
+  const text = await file.slice(0, MAX_FILE_BYTES).text();
+  return text.includes("<") && (text.includes("minidlt-proof") || PROOF.test(text) || (await isStatement(file)));
+}
+
+async function verifyPrintable(html: string, name: string, genesis: Genesis): Promise<Finding> {
+  const encoded = await (await verifier).ask({ verify_printable: { genesis: genesis.text, html } });
+  const proof = new File([fromBase64(encoded as string)], name);
+  const finding = await ((await isStatement(proof))
+    ? verifyStatement(proof, genesis)
+    : verifyProof(await proof.text(), genesis));
+  return { ...finding, shown: [create("p", "The file shows exactly what its proof says."), ...finding.shown] };
 }
 
 async function verifyProof(text: string, { text: from, network }: Genesis): Promise<Finding> {

@@ -714,6 +714,53 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/inbox": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * What waits for the caller
+         * @description Proposals and breaks that ask for the caller's signature, and records whose next step names it.
+         */
+        get: operations["getInbox"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/inbox/mail": {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The caller's subscription to mail about its inbox */
+        get: operations["getMail"];
+        /**
+         * Subscribe to mail about the inbox, or unsubscribe
+         * @description At a node of the user's organisation or host. Only that node stores the address.
+         */
+        put: operations["setMail"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/introduction": {
         parameters: {
             query?: {
@@ -3142,6 +3189,19 @@ export interface components {
             name: components["schemas"]["Name"];
             organisation: components["schemas"]["Name"];
         };
+        Inbox: {
+            /** @description Proposals, breaks and records together. */
+            count: number;
+            /** @description Left out if there are none. Pages may repeat them. */
+            gaps?: components["schemas"]["Gaps"];
+            /** @description Whether further records may wait, because the search has reached its limit. */
+            more: boolean;
+            /** @description The ids of proposals and breaks. */
+            proposals: components["schemas"]["Hash"][];
+            /** @description The records among them. */
+            step_count: number;
+            steps: components["schemas"]["WaitingStep"][];
+        };
         /** @description The proof that a leaf is in a Merkle tree. */
         Inclusion: {
             /** @description The number of leaves in the tree. */
@@ -3374,6 +3434,21 @@ export interface components {
         };
         Logins: {
             logins: components["schemas"]["Login"][];
+        };
+        MailRequest: {
+            /** @description Such as `anna@example.com`. Empty to unsubscribe. */
+            address: string;
+            /** @description One message a day while anything waits, instead of one when something arrives. */
+            daily: boolean;
+        };
+        MailStatus: {
+            /** @description Empty without a subscription. */
+            address: string;
+            /** @description Whether this node can send mail to the caller. */
+            available: boolean;
+            daily: boolean;
+            /** @description Whether the last message could not be sent. It is tried again, and the node's log has the cause. */
+            failing: boolean;
         };
         ManyRecords: {
             contents: unknown[];
@@ -4878,6 +4953,14 @@ export interface components {
             next?: string;
             proposals: components["schemas"]["WaitingProposal"][];
         };
+        /** @description A record for which the user can take or propose a step. Checks and balances are judged only then. */
+        WaitingStep: {
+            /** @description The same for as long as the record has this revision. It tells nothing of a private record. */
+            id: components["schemas"]["Hash"];
+            /** @description The states that it can get. */
+            next: string[];
+            record: components["schemas"]["KeyedRecord"];
+        };
         WhichBlock: {
             height: number;
         };
@@ -5113,6 +5196,7 @@ export type HistoricOperation = components['schemas']['HistoricOperation'];
 export type HistoricRecord = components['schemas']['HistoricRecord'];
 export type Hosting = components['schemas']['Hosting'];
 export type Identity = components['schemas']['Identity'];
+export type Inbox = components['schemas']['Inbox'];
 export type Inclusion = components['schemas']['Inclusion'];
 export type IndexState = components['schemas']['IndexState'];
 export type IndexedField = components['schemas']['IndexedField'];
@@ -5134,6 +5218,8 @@ export type ListedRecordType = components['schemas']['ListedRecordType'];
 export type LogLevel = components['schemas']['LogLevel'];
 export type Login = components['schemas']['Login'];
 export type Logins = components['schemas']['Logins'];
+export type MailRequest = components['schemas']['MailRequest'];
+export type MailStatus = components['schemas']['MailStatus'];
 export type ManyRecords = components['schemas']['ManyRecords'];
 export type MempoolStatus = components['schemas']['MempoolStatus'];
 export type Module = components['schemas']['Module'];
@@ -5277,6 +5363,7 @@ export type VoterChange = components['schemas']['VoterChange'];
 export type Voting = components['schemas']['Voting'];
 export type WaitingProposal = components['schemas']['WaitingProposal'];
 export type WaitingProposals = components['schemas']['WaitingProposals'];
+export type WaitingStep = components['schemas']['WaitingStep'];
 export type WhichBlock = components['schemas']['WhichBlock'];
 export type WholeProposal = components['schemas']['WholeProposal'];
 export type WithdrawContract = components['schemas']['WithdrawContract'];
@@ -6904,6 +6991,98 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getInbox: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+                /** @description Whether to fail rather than return an incomplete answer with `gaps`. By default only a history does. */
+                complete?: boolean;
+                /** @description Most entries of each list. The counts do not depend on it. */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Of what was found, the oldest comes first. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Inbox"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    getMail: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description As this node has it. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MailStatus"];
+                };
+            };
+            429: components["responses"]["Busy"];
+            default: components["responses"]["Problem"];
+        };
+    };
+    setMail: {
+        parameters: {
+            query?: {
+                /** @description Write integers beyond 2^53 - 1 as strings. */
+                integers?: components["parameters"]["Integers"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MailRequest"];
+            };
+        };
+        responses: {
+            /** @description It is on this node's disk. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MailStatus"];
+                };
+            };
+            /** @description Such as `not-found`. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
             };
             429: components["responses"]["Busy"];
             default: components["responses"]["Problem"];

@@ -34,6 +34,15 @@ export type { BalancesOptions, Book } from "./keyed/book.js";
 export * as edits from "./keyed/edits.js";
 export type { AuthorityAct, Effects, Payment } from "./keyed/effects.js";
 export type { CompareOptions, LoadOptions, LoadReport, Preview } from "./keyed/load.js";
+export {
+  BadDocument,
+  type DocumentOptions,
+  type MappedDocument,
+  type MappedRecord,
+  type MappingOptions,
+  readDocument,
+  readParties,
+} from "./keyed/mapping.js";
 export type { Edit, Fields, KeyedRecord } from "./keyed/record.js";
 export type {
   AsOf,
@@ -78,6 +87,7 @@ export type {
   StatementRecord,
   StatementSummary,
 } from "./proofs/statement.js";
+export { printable, verifyPrintable } from "./proofs/printable.js";
 export { type ReadOptions, findDocuments, verifyBalance, verifyStatement } from "./proofs/statement-file.js";
 export type { Proven, ProvenEntry, ProvenFields, ProvenRecord, ProvenTransaction } from "./proofs/verifier.js";
 export { type DraftChange, changesOf } from "./proposals/changes.js";

@@ -751,6 +751,11 @@ export class Ledger {
     return this.#connection.json(route`/v1/${kind}/${name}`);
   }
 
+  /** Returns the proposals, breaks and steps that wait for the user. */
+  async inbox(): Promise<api.Inbox> {
+    return this.#connection.json<api.Inbox>("/v1/inbox", { only: [this.user.identity.organisation] });
+  }
+
   /** Returns what users are called, by `name@organisation`. Nothing proves it: show the identity beside it. */
   async displayNames(): Promise<ReadonlyMap<string, string>> {
     const { display_names } = await this.#connection.json<api.DisplayNames>("/v1/display-names");

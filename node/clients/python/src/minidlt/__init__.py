@@ -36,8 +36,10 @@ from .errors import (
 )
 from .hiding import Hidden, Opening, hide, keep_in, verify_opening
 from .keys import TokenKey, read_key
+from .mapping import MappedRows
 from .model import Block, Event, Found, Parties, PrivateRecord, ProposalResult, RevisionEvent, RowsResult, Transaction
 from .notes import verify_note
+from .printing import printable, verify_printable
 from .proofs import Proof, Proven, ProvenRecord, RecordProof, verify, verify_record
 from .sheet import LoadReport
 from .statements import Statement, verify_statement
@@ -67,6 +69,7 @@ __all__ = [
     "Ledger",
     "LedgerError",
     "LoadReport",
+    "MappedRows",
     "Opening",
     "Parties",
     "PrivateRecord",
@@ -92,11 +95,13 @@ __all__ = [
     "hide",
     "is_document_of",
     "keep_in",
+    "printable",
     "read_draft",
     "read_key",
     "verify",
     "verify_note",
     "verify_opening",
+    "verify_printable",
     "verify_record",
     "verify_statement",
     "write_draft",

@@ -217,6 +217,23 @@ class LogLevel(TypedDict):
     level: Literal["off", "error", "warn", "info", "debug", "trace"]
 
 
+class MailRequest(TypedDict):
+    address: str
+    """Such as `anna@example.com`. Empty to unsubscribe."""
+    daily: bool
+    """One message a day while anything waits, instead of one when something arrives."""
+
+
+class MailStatus(TypedDict):
+    address: str
+    """Empty without a subscription."""
+    available: bool
+    """Whether this node can send mail to the caller."""
+    daily: bool
+    failing: bool
+    """Whether the last message could not be sent. It is tried again, and the node's log has the cause."""
+
+
 class MempoolStatus(TypedDict):
     """The transactions that wait for a block."""
 
@@ -1891,6 +1908,16 @@ class WaitingProposalContent1(TypedDict):
     """32 random bytes, which only the holders know."""
 
 
+class WaitingStep(TypedDict):
+    """A record for which the user can take or propose a step. Checks and balances are judged only then."""
+
+    id: Hash
+    """The same for as long as the record has this revision. It tells nothing of a private record."""
+    next: list[str]
+    """The states that it can get."""
+    record: KeyedRecord
+
+
 class WholeProposalContent(TypedDict):
     """Of a private record, unless it is destroyed. A list leaves out one of more than 4 KiB. Before you sign, check it against the root in the signed bytes."""
 
@@ -2471,6 +2498,20 @@ class HistoricRecord(TypedDict):
     """The ledger's latest revision, if the caller's organisation does not get that."""
     transaction: Hash
     type: Name
+
+
+class Inbox(TypedDict):
+    count: int
+    """Proposals, breaks and records together."""
+    gaps: NotRequired[Gaps]
+    """Left out if there are none. Pages may repeat them."""
+    more: bool
+    """Whether further records may wait, because the search has reached its limit."""
+    proposals: list[Hash]
+    """The ids of proposals and breaks."""
+    step_count: int
+    """The records among them."""
+    steps: list[WaitingStep]
 
 
 class Invocation(TypedDict):

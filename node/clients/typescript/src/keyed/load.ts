@@ -28,6 +28,8 @@ export interface CompareOptions {
   readonly acceptKeys?: boolean;
   /** The version of the type that all these records get. Default: new ones get the current one, and others keep theirs. */
   readonly typeVersion?: number;
+  /** For each row, the document that it was read from. It is attached if the row is private, and new or changed. */
+  readonly originals?: readonly (Attachable | undefined)[];
 }
 
 export interface LoadOptions extends CompareOptions, ProposeOptions {
@@ -105,6 +107,12 @@ function sheetOf({ fields, columns, insist, force, acceptKeys, amend, batch, typ
   };
 }
 
+async function originalsOf({ originals = [] }: CompareOptions): Promise<(api.Attachment | null)[]> {
+  const attachments = [];
+  for (const file of originals) attachments.push(file === undefined ? null : await platform.attachmentOf(file));
+  return attachments;
+}
+
 export function compare(table: Table, rows: Rows<unknown>, options: CompareOptions): Promise<api.ComparedRow[]> {
   const recordsOf = ({ ok }: { ok?: { done?: api.ComparedRow[] } }) => ok?.done?.map(({ current }) => current) ?? [];
   const parse = (step: string) => parseRecords(step, recordsOf, table.holders);
@@ -113,7 +121,8 @@ export function compare(table: Table, rows: Rows<unknown>, options: CompareOptio
 
 export async function preview(table: Table, rows: Rows<unknown>, options: CompareOptions, signal?: AbortSignal) {
   type Answer = Omit<WithCoreEffects<Preview>, "parties"> & { parties: CoreParties[] };
-  const answer = await table.run<Answer>({ preview: {} }, rows, sheetOf({ ...options, amend: true }), { signal });
+  const sheet = { ...sheetOf({ ...options, amend: true }), originals: await originalsOf(options) };
+  const answer = await table.run<Answer>({ preview: {} }, rows, sheet, { signal });
   return { ...splitEffects(answer), parties: answer.parties.map(toParties) };
 }
 
@@ -121,8 +130,10 @@ export async function preview(table: Table, rows: Rows<unknown>, options: Compar
 export function deliveryOf(table: Table, options: LoadOptions, files?: Files) {
   const { session } = table;
   const { endorsers = [], replaces, reason } = options;
-  const signing = { endorsers, ...(files && { files }) };
   const send = async (transaction: Prepared, isProposal: boolean) => {
+    const original = transaction.original === undefined ? undefined : options.originals?.[transaction.original];
+    const own = original ? new Map([...(files ?? []), ...(await readAttachments([original])).files]) : files;
+    const signing = { endorsers, ...(own && { files: own }) };
     if (isProposal) {
       const lifetimeMs = await session.proposals.lifetimeOr(options.lifetimeMs);
       const draft = await table.draft(transaction, { ...signing, lifetimeMs });
@@ -148,7 +159,8 @@ export async function load(table: Table, rows: Rows<unknown>, options: LoadOptio
     options.onProgress?.({ ...zeros, ...report, ...ids });
   };
   const load = { propose: Boolean(propose), per, endorsers: endorsers.length > 0, replaces: replaces !== undefined };
-  const sheet = { ...sheetOf(options), attachments, repeat_declined: Boolean(options.repeatDeclined) };
+  const originals = await originalsOf(options);
+  const sheet = { ...sheetOf(options), attachments, originals, repeat_declined: Boolean(options.repeatDeclined) };
   const report = await table.run<LoadReport, LoadReport>({ load }, rows, sheet, { send, sign, onProgress });
   if (report.declined > 0) {
     const skipped = `rows of type ${table.type} skipped because their proposals were declined: ${report.declined}`;

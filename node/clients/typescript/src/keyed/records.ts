@@ -4,6 +4,7 @@ import type * as api from "../api.js";
 import { checkJson } from "../encoding/values.js";
 import { LedgerError, type RowFault } from "../errors.js";
 import { ENDORSE_OPTIONS, type EndorseOptions, FOLLOW_OPTIONS, type FollowOptions } from "../options.js";
+import type { Attachable } from "../platform.js";
 import { RecordProof } from "../proofs/record-proof.js";
 import type { Statement } from "../proofs/statement.js";
 import { PROPOSE_OPTIONS } from "../proposals/proposals.js";
@@ -27,6 +28,7 @@ import {
   load,
   preview,
 } from "./load.js";
+import { type DocumentOptions, loadDocuments } from "./mapping.js";
 import { type Fields, type KeyedRecord, editOf, merged } from "./record.js";
 import type { Table } from "./table.js";
 import type { Prepared, Rows } from "./task.js";
@@ -145,6 +147,7 @@ const LINKS: Names<LinksOptions> = {
   onGaps: true,
 };
 const COMPARE: Names<CompareOptions> = {
+  originals: true,
   fields: true,
   columns: true,
   force: true,
@@ -216,6 +219,11 @@ export class KeyedRecords<Content extends object = Fields> {
    */
   async load(rows: Rows<Content | Fields>, options: LoadOptions = {}): Promise<LoadReport> {
     return load(this.#table, rows, known(options, LOAD));
+  }
+
+  /** Like `load`, for XML or JSON documents, which are attached to their private records. All are read into memory. */
+  async loadDocuments(files: readonly Attachable[], options: DocumentOptions = {}): Promise<LoadReport> {
+    return loadDocuments(this.#table, files, known(options, { ...LOAD, mapping: true, parties: true }));
   }
 
   /** Returns what `load` would make of each row, and submits nothing. */

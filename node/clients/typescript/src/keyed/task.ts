@@ -23,6 +23,8 @@ export interface Prepared {
   /** Whether the caller's endorsers and attachments apply to it. */
   readonly endorse: boolean;
   readonly attach: boolean;
+  /** The row whose document it attaches. */
+  readonly original?: number;
   /** A proposal of the same edits, to be signed instead. */
   readonly waiting?: string;
 }

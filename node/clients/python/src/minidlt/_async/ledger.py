@@ -810,6 +810,11 @@ class AsyncLedger:
         """
         return await self.connection.json(route(kind, name))
 
+    async def inbox(self) -> api.Inbox:
+        """Return the proposals, breaks and steps that wait for the user."""
+        found: api.Inbox = await self.connection.json("/v1/inbox", only=[self.user.identity.organisation])
+        return found
+
     async def display_names(self) -> dict[str, str]:
         """Return what users are called, by ``name@organisation``. Nothing proves it: show the identity beside it."""
         found: api.DisplayNames = await self.connection.json("/v1/display-names")

@@ -5,14 +5,16 @@ from __future__ import annotations
 import builtins
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import datetime
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, Literal, cast
 
 from .. import api
 from ..errors import LedgerError
 from ..gaps import GapHandler, GapReport
+from ..mapping import MappedRows, read_documents
 from ..model import RevisionEvent
 from ..parameters import condition, field_names, listed, millis
 from ..proofs import RecordProof
@@ -22,6 +24,7 @@ from ..statements import Statement
 from ..user import User
 from ..values import Json, plain, text, with_decimals
 from .connection import route
+from .io import aside
 from .statements import fetch_history
 from .submission import AsyncCommitted
 from .table import AsyncTable, Scope
@@ -67,6 +70,21 @@ class AsyncKeyedRecords:
         entries = {"holders": field_names(holders, "holders") or None, "readers": field_names(readers, "readers")}
         accepted = {"name": self.record_type, "organisation": ledger.user.identity.organisation, **entries}
         return await (await ledger.send({"change": {"accept_record_type": accepted}})).committed()
+
+    async def read_documents(
+        self,
+        paths: Iterable[str | Path],
+        *,
+        mapping: str | Path | None = None,
+        parties: Mapping[str, str] | str | Path | None = None,
+    ) -> MappedRows:
+        """Read XML or JSON documents as rows for `load`. Raise `ValueError` with the file and place of a mistake.
+
+        `mapping` is ``en16931``, ``camt.053``, or the path of your own; by default, the built-in one that fits.
+        `parties` has members by their VAT numbers or other identifiers, or is the path of such a table.
+        """
+        schema = await self._table.ledger._schemas.fetch(self.record_type, None)
+        return await aside(read_documents, paths, schema, mapping, parties or {})
 
     async def load(
         self,
@@ -131,7 +149,12 @@ class AsyncKeyedRecords:
             on_progress(report)
 
         encoded = await self._rows(rows, type_version)
-        vars(report).update(vars(LoadReport()) | await task.run({"load": how}, encoded, update))
+        with ExitStack() as cleanup:
+            if isinstance(rows, MappedRows):
+                sheet["fields"] = sorted(rows.fields)
+                task.originals = rows.originals
+                task.directory = Path(cleanup.enter_context(TemporaryDirectory()))
+            vars(report).update(vars(LoadReport()) | await task.run({"load": how}, encoded, update))
         if report.declined:
             logging.getLogger("minidlt").warning(_DECLINED, self.record_type, report.declined)
         return report

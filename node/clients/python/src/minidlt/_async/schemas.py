@@ -29,11 +29,11 @@ class AsyncSchemas:
         """Return the shape of a type's records, by default under its current version."""
         key = name, version
         if key not in self.cache or self.cache[key][1] < time.monotonic():
-            schema = await self._fetch(name, version)
+            schema = await self.fetch(name, version)
             self.cache[key] = Shape(schema, [schema]), time.monotonic() + _MAX_AGE
         return self.cache[key][0]
 
-    async def _fetch(self, name: str, version: int | None) -> Json:
+    async def fetch(self, name: str, version: int | None) -> Json:
         """Wait for the current revision: a node shows a schema only once the next block has certified it."""
         listed: Json = await self._connection.json(route("record-types"))
         found = next((one for one in listed["record_types"] if one["name"] == name), None)

@@ -20,6 +20,7 @@ from ..documents import attachment_of
 from ..draft import Draft
 from ..encoding import sign
 from ..errors import BadRows, Failed, LedgerError, Refused, RowFault, Unreachable
+from ..mapping import Original
 from ..refusals import TooManyRequests
 from ..user import User
 from ..values import Json
@@ -69,6 +70,10 @@ class AsyncTask:
     replaces: str | None = None
     reason: str = ""
     max_lifetime: float = inf
+    # By row.
+    originals: Sequence[Original | None] = ()
+    # For their copies.
+    directory: Path = Path()
     # By request.
     ids: dict[int, str] = field(default_factory=dict)
     errors: dict[int, LedgerError] = field(default_factory=dict)
@@ -88,6 +93,7 @@ class AsyncTask:
         if files and "edit" in task:
             task["edit"]["edit"].setdefault("documents", files)
         sheet = self.sheet | {"author": self.ledger.user.identity._asdict(), "attachments": files}
+        sheet["originals"] = [original and original.attachment for original in self.originals]
         name, message = "start", {"sheet": sheet, "task": task, "rows": rows, "seed": secrets.token_hex(32)}
         while True:
             step = await aside(ask, {name: message | {"now": time.time_ns() // 1_000_000}})
@@ -117,6 +123,8 @@ class AsyncTask:
             item = cbor2.dumps({"transaction": signed.item, "content": cbor2.loads(b64decode(content))})
             signed = replace(signed, item=item)
         files = self.files if transaction["attach"] else ()
+        if "original" in transaction and (original := self.originals[transaction["original"]]):
+            files = [*files, await aside(original.copy_into, self.directory)]
         return AsyncSubmission(ledger, signed, transaction["record"], transaction["only"], files)
 
     async def _work(self) -> None:

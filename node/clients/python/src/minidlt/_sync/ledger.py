@@ -811,6 +811,11 @@ class Ledger:
         """
         return self.connection.json(route(kind, name))
 
+    def inbox(self) -> api.Inbox:
+        """Return the proposals, breaks and steps that wait for the user."""
+        found: api.Inbox = self.connection.json("/v1/inbox", only=[self.user.identity.organisation])
+        return found
+
     def display_names(self) -> dict[str, str]:
         """Return what users are called, by ``name@organisation``. Nothing proves it: show the identity beside it."""
         found: api.DisplayNames = self.connection.json("/v1/display-names")

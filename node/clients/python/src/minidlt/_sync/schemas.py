@@ -30,11 +30,11 @@ class Schemas:
         """Return the shape of a type's records, by default under its current version."""
         key = name, version
         if key not in self.cache or self.cache[key][1] < time.monotonic():
-            schema = self._fetch(name, version)
+            schema = self.fetch(name, version)
             self.cache[key] = Shape(schema, [schema]), time.monotonic() + _MAX_AGE
         return self.cache[key][0]
 
-    def _fetch(self, name: str, version: int | None) -> Json:
+    def fetch(self, name: str, version: int | None) -> Json:
         """Wait for the current revision: a node shows a schema only once the next block has certified it."""
         listed: Json = self._connection.json(route("record-types"))
         found = next((one for one in listed["record_types"] if one["name"] == name), None)

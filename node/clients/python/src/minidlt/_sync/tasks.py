@@ -21,6 +21,7 @@ from ..documents import attachment_of
 from ..draft import Draft
 from ..encoding import sign
 from ..errors import BadRows, Failed, LedgerError, Refused, RowFault, Unreachable
+from ..mapping import Original
 from ..refusals import TooManyRequests
 from ..user import User
 from ..values import Json
@@ -70,6 +71,10 @@ class Task:
     replaces: str | None = None
     reason: str = ""
     max_lifetime: float = inf
+    # By row.
+    originals: Sequence[Original | None] = ()
+    # For their copies.
+    directory: Path = Path()
     # By request.
     ids: dict[int, str] = field(default_factory=dict)
     errors: dict[int, LedgerError] = field(default_factory=dict)
@@ -89,6 +94,7 @@ class Task:
         if files and "edit" in task:
             task["edit"]["edit"].setdefault("documents", files)
         sheet = self.sheet | {"author": self.ledger.user.identity._asdict(), "attachments": files}
+        sheet["originals"] = [original and original.attachment for original in self.originals]
         name, message = "start", {"sheet": sheet, "task": task, "rows": rows, "seed": secrets.token_hex(32)}
         while True:
             step = aside(ask, {name: message | {"now": time.time_ns() // 1_000_000}})
@@ -118,6 +124,8 @@ class Task:
             item = cbor2.dumps({"transaction": signed.item, "content": cbor2.loads(b64decode(content))})
             signed = replace(signed, item=item)
         files = self.files if transaction["attach"] else ()
+        if "original" in transaction and (original := self.originals[transaction["original"]]):
+            files = [*files, aside(original.copy_into, self.directory)]
         return Submission(ledger, signed, transaction["record"], transaction["only"], files)
 
     def _work(self) -> None:

@@ -1,0 +1,106 @@
+/** Reads XML and JSON documents, such as e-invoices, with the same code as `minidlt submit`. */
+
+import { platform } from "#platform";
+
+import { concat, toBase64 } from "../encoding/bytes.js";
+import { BadRows, LedgerError } from "../errors.js";
+import type { Attachable } from "../platform.js";
+import { ask } from "../proofs/proof.js";
+import { piecesOf } from "../proofs/statement.js";
+import { route } from "../transport/connection.js";
+import { type LoadOptions, type LoadReport, load } from "./load.js";
+import type { Fields } from "./record.js";
+import type { Table } from "./table.js";
+
+/** A mapping refuses more, so the rest of a file is not read. */
+const MAX_BYTES = 32 << 20;
+
+export interface MappingOptions {
+  /** `en16931`, `camt.053`, or the text of your own. Default: the built-in one that fits. */
+  readonly mapping?: string | undefined;
+  /** Members by their VAT numbers, IBANs or other identifiers. See `readParties`. */
+  readonly parties?: Readonly<Record<string, string>> | undefined;
+}
+
+export type DocumentOptions = MappingOptions & Omit<LoadOptions, "fields" | "columns" | "originals" | "attachments">;
+
+export interface MappedRecord {
+  /** The file's name and, if it has several records, the place in it. */
+  readonly place: string;
+  readonly value: Fields;
+  /** The bytes that were read, if they are to be attached to this record. */
+  readonly original: File | undefined;
+}
+
+export interface MappedDocument {
+  readonly records: readonly MappedRecord[];
+  /** Those that the mapping gives. A record on the ledger keeps its others. */
+  readonly fields: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** A document cannot be read. The message has its name, the place and the cause. */
+export class BadDocument extends LedgerError {
+  /** If the cause is a party that `parties` lacks, its identifier. */
+  unknownParty: string | undefined;
+}
+
+type Answer = (MappedDocument & { original: string | null }) | { refusal: string; unknown_party: string | null };
+
+/** Reads a table in CSV that has a column `organisation`, and others with identifiers. */
+export async function readParties(table: string): Promise<Record<string, string>> {
+  return (await ask({ read_parties: { table } }, TypeError)) as Record<string, string>;
+}
+
+/** Returns the records of a document, for a type with this schema. Throws `BadDocument`. No node is asked. */
+export async function readDocument(
+  file: Attachable,
+  schema: unknown,
+  { mapping, parties = {} }: MappingOptions = {},
+): Promise<MappedDocument> {
+  const name = typeof file === "string" ? file : file.name;
+  const bytes = await bytesOf(file);
+  const answer = (await ask(
+    { map_document: { name, bytes: toBase64(bytes), schema, mapping, parties } },
+    TypeError,
+  )) as Answer;
+  if ("refusal" in answer) {
+    throw Object.assign(new BadDocument(answer.refusal), { unknownParty: answer.unknown_party ?? undefined });
+  }
+  const original = answer.original === null ? undefined : new File([bytes], answer.original);
+  const records = answer.records.map((record, at) => ({ ...record, original: at === 0 ? original : undefined }));
+  return { records, fields: answer.fields, notes: answer.notes };
+}
+
+async function bytesOf(file: Attachable): Promise<Uint8Array<ArrayBuffer>> {
+  const pieces: Uint8Array[] = [];
+  let size = 0;
+  for await (const piece of typeof file === "string" ? platform.read(file) : piecesOf(file)) {
+    pieces.push(piece);
+    size += piece.length;
+    if (size > MAX_BYTES) break;
+  }
+  return new Uint8Array(concat(...pieces));
+}
+
+export async function loadDocuments(
+  table: Table,
+  files: readonly Attachable[],
+  options: DocumentOptions,
+): Promise<LoadReport> {
+  const type = await table.session.connection.json<{ value: { schema: unknown } }>(
+    route`/v1/record-types/${table.type}`,
+  );
+  const documents: MappedDocument[] = [];
+  for (const file of files) documents.push(await readDocument(file, type.value.schema, options));
+  for (const note of documents.flatMap(({ notes }) => notes)) platform.warn(note);
+  const records = documents.flatMap((document) => document.records);
+  const fields = [...new Set(documents.flatMap((document) => document.fields))];
+  const rows = records.map(({ value }) => value);
+  try {
+    return await load(table, rows, { ...options, fields, originals: records.map(({ original }) => original) });
+  } catch (error) {
+    if (error instanceof BadRows) error.message += `; the first is from ${records[error.faults[0]?.row ?? 0]?.place}`;
+    throw error;
+  }
+}

@@ -90,6 +90,11 @@ fn console_shows_balances_payments_and_breaks() {
 }
 
 #[test]
+fn console_takes_an_e_invoice_from_the_supplier_by_mail_to_an_outsider() {
+    run(&mut with_own_nodes("e-invoices", 1));
+}
+
+#[test]
 fn console_totals_only_amounts_and_fits_a_phone() {
     run(&mut with_own_nodes("table-layout", 1));
 }

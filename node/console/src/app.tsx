@@ -9,8 +9,10 @@ import { ErrorBoundary } from "./frame/error-boundary.js";
 import { InterruptionNotice } from "./frame/interruption.js";
 import { LagNotice } from "./frame/lag.js";
 import { Menu, type Section } from "./frame/menu.js";
+import { TabTitle } from "./frame/tab-title.js";
 import { DisplayNamesProvider } from "./ledger/display-names.js";
 import { BlockFeedContext, useBlockStream } from "./ledger/feed.js";
+import { InboxProvider } from "./ledger/inbox.js";
 import { ProposalCountsContext, useProposalPolling } from "./ledger/proposals.js";
 import { type Session, SessionContext, hasRole } from "./ledger/session.js";
 import { StatusProvider } from "./ledger/status.js";
@@ -115,7 +117,6 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
   const address = [name, ...path].join("/");
   const opened = useRef(address);
   useLayoutEffect(() => {
-    document.title = `${title} · minidlt`;
     // So that keyboards and screen readers continue there. At first they begin at the top. At once: later, it would take the
     // focus from somebody who types already.
     if (opened.current !== address) place.current?.focus({ preventScroll: true });
@@ -139,8 +140,10 @@ function Frame({ session, isByLink }: { readonly session: Session; readonly isBy
       <Providers
         session={session}
         redraw={() => setDrawn((times) => times + 1)}
+        listsInbox={Component === Home || Component === Inbox}
         statusPauseMs={STATUS_PAUSE_MS[Component === Overview ? "overview" : "others"]}
       >
+        <TabTitle title={title} />
         <SigningProvider>
           <button class="skip" onClick={() => place.current?.focus()}>
             Skip to content
@@ -178,6 +181,7 @@ function Providers(given: {
   /** Is called when the person's roles have changed. */
   readonly redraw: () => void;
   readonly statusPauseMs: number;
+  readonly listsInbox: boolean;
   readonly children: ComponentChildren;
 }) {
   const { session, redraw, statusPauseMs, children } = given;
@@ -196,7 +200,9 @@ function Providers(given: {
       <BlockFeedContext.Provider value={live}>
         <ProposalCountsContext.Provider value={counts}>
           <DisplayNamesProvider>
-            <RecordTypesProvider>{children}</RecordTypesProvider>
+            <RecordTypesProvider>
+              <InboxProvider listed={given.listsInbox}>{children}</InboxProvider>
+            </RecordTypesProvider>
           </DisplayNamesProvider>
         </ProposalCountsContext.Provider>
       </BlockFeedContext.Provider>

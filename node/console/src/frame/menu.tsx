@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Path, href } from "../browser/router.js";
 import { nameOf } from "../formats/words.js";
 import { useDisplayNames } from "../ledger/display-names.js";
-import { useProposalCounts } from "../ledger/proposals.js";
+import { useInbox } from "../ledger/inbox.js";
 import { useEntries } from "../registry/entries.js";
 import { useKnownTypes } from "../registry/record-types.js";
 import { SignOut } from "../sign-in/sign-out.js";
@@ -34,7 +34,7 @@ interface MenuProps {
 
 /** The screens: a list at the side, or behind a button where there is no room for it. */
 export function Menu({ links, type, title, who }: MenuProps) {
-  const waiting = useProposalCounts()?.asks_you ?? 0;
+  const waiting = useInbox().count;
   const { names } = useDisplayNames();
   const types = useKnownTypes();
   const [wanted, setWanted] = useState("");
@@ -147,11 +147,11 @@ function BalancesLink(link: { readonly href: string; readonly children: Componen
   return useEntries("books").length > 0 ? <a {...link} /> : null;
 }
 
-function Waiting({ count }: { readonly count: number }) {
-  if (count === 0) return null;
+function Waiting({ count }: { readonly count: string }) {
+  if (!count) return null;
   return (
     <span class="mark warn">
-      {count.toLocaleString()}
+      {count}
       <span class="unseen"> waiting for you</span>
     </span>
   );

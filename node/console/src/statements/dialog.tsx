@@ -1,6 +1,6 @@
 /** What all statements have: a button, a dialog, a choice of fields, and a file. */
 
-import { type BalanceProof, type Statement, type StatementOptions, visible } from "minidlt/browser";
+import { type BalanceProof, type Statement, type StatementOptions, printable, visible } from "minidlt/browser";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
@@ -58,7 +58,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
   const [bytes, onProgress] = useState(0);
   const [made, setMade] = useState<Result>();
   useLayoutEffect(() => () => end.abort(), []);
-  const download = async () => {
+  const download = async (format: "statement" | "html") => {
     setMade(undefined);
     onProgress(0);
     // A day that is typed in part would be taken for none.
@@ -67,7 +67,7 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
     const others = ((given.get("others") ?? "") as string).split(",").map((other) => other.trim());
     const disclose = [...(given.getAll("field") as string[]), ...others].filter(Boolean);
     const statement = await fetch({ disclose, onProgress, signal: end.signal }, given);
-    save(`${name}.statement`, statement.file);
+    save(`${name}.${format}`, format === "html" ? await printable(statement.file, genesis) : statement.file);
     setMade(statement);
   };
   return (
@@ -88,7 +88,10 @@ export function StatementForm({ name, fields, fetch, children }: FormProps) {
         </fieldset>
       )}
       <div class="row">
-        <Action class="main" run={download} working={`Checking … ${sizeInWords(bytes)}`}>
+        <Action class="main" run={() => download("html")} working={`Checking … ${sizeInWords(bytes)}`}>
+          Download printable file
+        </Action>
+        <Action run={() => download("statement")} working={`Checking … ${sizeInWords(bytes)}`}>
           Download statement
         </Action>
       </div>

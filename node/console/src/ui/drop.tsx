@@ -11,11 +11,12 @@ interface DropProps {
   /** The name of the input, where its text is too long for that. */
   readonly label?: string;
   readonly accept?: string;
+  readonly multiple?: boolean;
   readonly children: ComponentChildren;
 }
 
 /** A place for files, which are dropped there or chosen. */
-export function Drop({ take, isWide = false, label, accept, children }: DropProps) {
+export function Drop({ take, isWide = false, label, accept, multiple = false, children }: DropProps) {
   const [isOver, setOver] = useState(false);
   const over = (event: DragEvent) => {
     if (!hasFiles(event)) return;
@@ -55,6 +56,7 @@ export function Drop({ take, isWide = false, label, accept, children }: DropProp
           class="unseen"
           aria-label={label}
           accept={accept}
+          multiple={multiple}
           onChange={({ currentTarget: input }) => {
             take([...(input.files ?? [])]);
             // So that the same file can be chosen again after it was changed.

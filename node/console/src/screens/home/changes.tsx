@@ -17,7 +17,7 @@ import { RecordLink } from "../../ui/record-link.js";
 import { Time } from "../../ui/time.js";
 import { Member } from "../../ui/values.js";
 import { ChangeList } from "../submit/changes.js";
-import { concerns } from "./tasks.js";
+import { concerns } from "./concerns.js";
 
 /** Limit: how many are shown, and how many of the last transactions of each operation are looked at for them. */
 const SHOWN = 8;

@@ -30,7 +30,7 @@ export function Home() {
         {(types) => (
           <div class="columns wide home">
             <div class="stack">
-              <Waiting types={types} isQuiet={isReader} />
+              <Waiting isQuiet={isReader} />
               <OwnProposals />
             </div>
             <Changes types={types} />

@@ -3,6 +3,7 @@
 import type { Folder, api } from "minidlt/browser";
 import { useEffect, useState } from "preact/hooks";
 
+import { useInbox } from "../../ledger/inbox.js";
 import { INBOX_PAGE } from "../../ledger/prefetch.js";
 import { useHasAgreementRules, useProposalResource } from "../../ledger/proposals.js";
 import { get } from "../../ledger/requests.js";
@@ -39,6 +40,7 @@ interface FolderProps extends Selection {
 
 export function FolderView({ folder, places, turn, selected, select }: FolderProps) {
   const place = places.at(-1);
+  const hasSteps = useInbox().count !== "" && folder === "asks_you";
   const [page, again] = useProposalResource(
     async (signal) => {
       const after = place ? `&after=${encodeURIComponent(place.after)}` : "";
@@ -64,7 +66,7 @@ export function FolderView({ folder, places, turn, selected, select }: FolderPro
           return (
             <>
               {proposals.length === 0 ? (
-                <p class="quiet">{FOLDERS[folder].none}</p>
+                !hasSteps && <p class="quiet">{FOLDERS[folder].none}</p>
               ) : (
                 <div class="card">
                   <ProposalTable proposals={proposals} isEnded={folder === "ended"} selection={selection} />

@@ -63,6 +63,8 @@ function Preview({ sheet: { type, terms, options }, agreed, plan, effects, outsi
       <p>
         Each revision stays on the ledger permanently.
         {created.some((row) => isPrivate(row) && !row.private?.keyed) && SECRET}
+        {agreed.some((verdict) => verdict.row.original && isPrivate(verdict)) &&
+          " The holders also get the original files."}
         {attachedInWords(terms, agreed.every(isPrivate))}
       </p>
       <Payments of={effects} />

@@ -5,7 +5,7 @@ import { BadRows, type Ledger, type LoadOptions, type LoadReport } from "minidlt
 import { withComputed } from "../../formats/computed.js";
 import { asError } from "../../ui/load.js";
 import { Observable } from "../../ui/observable.js";
-import { type Sheet, type Verdict, recordsOf } from "./sheet.js";
+import { type Sheet, type Verdict, originalsOf, recordsOf } from "./sheet.js";
 import { UnloadGuard } from "./unload-guard.js";
 
 const OVERTAKEN = "Some records changed after you reviewed them, and were not amended";
@@ -31,7 +31,13 @@ export class Load extends Observable {
     proposing: LoadOptions,
   ) {
     super();
-    this.done = this.#run(ledger, { ...sheet.options, ...proposing, attachments: sheet.terms.attachments ?? [] });
+    const originals = originalsOf(agreed.map(({ row }) => row));
+    this.done = this.#run(ledger, {
+      ...sheet.options,
+      ...proposing,
+      originals,
+      attachments: sheet.terms.attachments ?? [],
+    });
   }
 
   async #run(ledger: Ledger, { columns, ...options }: LoadOptions): Promise<void> {

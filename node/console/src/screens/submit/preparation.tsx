@@ -1,7 +1,7 @@
 /** Everything before the first record is signed: the type, and a form or a file. */
 
 import { visible } from "minidlt/browser";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 
 import type { Terms } from "../../journal/store.js";
 import { useRecordTypes } from "../../registry/record-types.js";
@@ -9,6 +9,8 @@ import { WithRegistry, isActive } from "../../registry/registry.js";
 import { More } from "../../ui/more.js";
 import { Notice, ResourceView } from "../../ui/notice.js";
 import type { Batch } from "./batch.js";
+import { areDocuments } from "./documents/reading.js";
+import { Documents } from "./documents/view.js";
 import { KeyedRows } from "./keyed-rows.js";
 import type { Load } from "./load.js";
 import { NewRecord } from "./new-record.js";
@@ -36,6 +38,12 @@ export function Preparation({ batch, terms: wanted, choose, begin, load }: Prepa
   useEffect(() => {
     if (isKnown) void batch.want(rulesOf(type, terms), Boolean(type?.keyed));
   }, [isKnown, type, privateTo === undefined, attachments]);
+  const [documents, setDocuments] = useState<readonly File[]>([]);
+  const takeDocuments = (files: readonly File[]) => {
+    if (documents.length === 0 && !areDocuments(files)) return false;
+    setDocuments([...documents, ...files]);
+    return true;
+  };
   const form = () => (
     <WithRegistry>
       <NewRecord key={recordType} {...{ type, terms, begin, load }} />
@@ -61,7 +69,11 @@ export function Preparation({ batch, terms: wanted, choose, begin, load }: Prepa
               ))}
             </select>
           </label>
-          <DropZone batch={batch} hint="or drop it here: CSV, Excel, OpenDocument or JSON" />
+          <DropZone
+            batch={batch}
+            hint="or drop it here: CSV, Excel, OpenDocument, JSON or e-invoices"
+            takeDocuments={takeDocuments}
+          />
         </div>
         <ReadingNotes batch={batch} />
         {privacy ? (
@@ -74,6 +86,10 @@ export function Preparation({ batch, terms: wanted, choose, begin, load }: Prepa
         <ResourceView of={types} again={again}>
           {() => <Notice tone="warn">There is no active record type {recordType}. Choose another one.</Notice>}
         </ResourceView>
+      ) : documents.length > 0 ? (
+        <WithRegistry>
+          <Documents files={documents} setFiles={setDocuments} type={type} terms={terms} begin={load} />
+        </WithRegistry>
       ) : batch.rows.length > 0 ? (
         type?.keyed ? (
           <KeyedRows key={`${recordType}/${batch.file?.name}`} batch={batch} type={type} terms={terms} begin={load} />

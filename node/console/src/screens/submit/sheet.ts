@@ -15,13 +15,18 @@ export type Verdict = Preview["rows"][number] & {
   /** Whether it signs an equal proposal that is waiting. */
   readonly signs: boolean;
 };
-export type SheetRow = Omit<ReadRecord, "fault">;
+export type SheetRow = Omit<ReadRecord, "fault"> & { readonly original?: File | undefined };
 
 export interface Sheet {
   readonly type: RecordType;
   readonly terms: Terms;
-  /** Without columns, each row is a whole record. */
-  readonly options: { readonly columns?: readonly Column[]; readonly force?: boolean; readonly acceptKeys?: boolean };
+  /** Without columns or fields, each row is a whole record. */
+  readonly options: {
+    readonly columns?: readonly Column[];
+    readonly fields?: readonly string[];
+    readonly force?: boolean;
+    readonly acceptKeys?: boolean;
+  };
 }
 
 export function recordsOf(ledger: Ledger, { type, terms: { privateTo } }: Sheet) {
@@ -33,6 +38,10 @@ export function holdersOf({ privateTo }: Terms, own: string): readonly string[] 
   return privateTo && [...new Set([own, ...privateTo])].sort();
 }
 
+export function originalsOf(rows: readonly SheetRow[]): readonly (File | undefined)[] {
+  return rows.some(({ original }) => original) ? rows.map(({ original }) => original) : [];
+}
+
 export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly SheetRow[], signal?: AbortSignal) {
   const asked = rows.map(({ value, _revision, _owner }) => ({ ...(value as Fields), _revision, _owner }));
   const {
@@ -42,7 +51,7 @@ export async function compare(ledger: Ledger, sheet: Sheet, rows: readonly Sheet
     payments,
     authorityActs = [],
     ...rest
-  } = await recordsOf(ledger, sheet).preview(asked, sheet.options, signal);
+  } = await recordsOf(ledger, sheet).preview(asked, { ...sheet.options, originals: originalsOf(rows) }, signal);
   const signing = new Set(signs.flatMap((one) => one.rows));
   const verdicts = compared.map((one, at): Verdict => ({ ...one, row: rows[at]!, errors: [], signs: signing.has(at) }));
   for (const error of errors) {

@@ -8,7 +8,7 @@ import { Question } from "../../ui/question.js";
 import type { Batch } from "./batch.js";
 import { type Reading, RefusedFile } from "./reader.js";
 
-const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson";
+const KINDS = ".csv,.tsv,.xlsx,.ods,.json,.jsonl,.ndjson,.xml,.yaml,.yml";
 
 /** The codes of the reader's notes that suggest one of the choices. */
 const DOUBTS = new Set("encoding heading first-record total text fraction unknown possible-lines".split(" "));
@@ -17,19 +17,23 @@ interface DropZoneProps {
   readonly batch: Batch;
   /** What stands beside its button. */
   readonly hint: string;
+  /** Gets the files first, and returns whether it takes them as documents. */
+  readonly takeDocuments?: (files: readonly File[]) => boolean;
 }
 
-export function DropZone({ batch, hint }: DropZoneProps) {
+export function DropZone({ batch, hint, takeDocuments }: DropZoneProps) {
   /** A file that would take the place of what the person has changed. */
   const [asked, setAsked] = useState<File>();
-  const take = ([file]: readonly File[]) => {
+  const take = (files: readonly File[]) => {
+    if (takeDocuments?.(files)) return;
+    const [file] = files;
     if (batch.isChanged) setAsked(file);
     else if (file) void batch.take(file);
   };
   const isEmpty = batch.file === undefined && batch.rows.length === 0;
   return (
     <div class="sheet-drop">
-      <Drop accept={KINDS} take={take} isWide>
+      <Drop accept={KINDS} take={take} isWide multiple={takeDocuments !== undefined}>
         {batch.file && <strong>{batch.file.name}</strong>}
         <span class="button">{batch.file ? "Choose another" : "Choose a sheet"}</span>
         {isEmpty && <span>{hint}</span>}

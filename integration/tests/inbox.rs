@@ -1,0 +1,60 @@
+//! Whose inbox has a record, and how much an inbox holds.
+
+use minidlt_integration::{Cluster, Mode, commands::minidlt, until};
+
+use crate::manual::type_in;
+
+const SETUP: &str = r#"
+export MINIDLT_AS=network/users/admin
+agree() {
+    minidlt "$@" --out change.json
+    minidlt endorse change.json --as network/users/admin-Org02
+    minidlt send change.json
+    rm change.json
+}
+echo '{decimals: 0, issue: {organisation: Org01, role: admin}}' > book.yaml
+cat > trade.yaml <<END
+schema: {}
+key: [id]
+common: true
+indexes: [status]
+moves: [{book: points, asset: P, from: /seller, to: /buyer, amount: /amount}]
+states:
+  field: status
+  first: [reported]
+  posted: [settled]
+  steps:
+    - {from: reported, to: matched, match: true}
+    - {from: matched, to: settled, policy: {organisation_in: /seller, role: admin}}
+END
+agree book set points --from book.yaml
+agree record-type set trade --from trade.yaml
+"#;
+
+#[test]
+fn inbox_has_unmatched_records_breaks_and_the_steps_of_a_role_up_to_its_limit() {
+    let cluster = Cluster::start(2, Mode::FullConsent);
+    type_in(&cluster, SETUP);
+    let report = |user: &str, count: usize, amount: &str| {
+        cluster.wait_agreed();
+        let row = format!(r#"{{id: "T\(.)", seller: "Org01/desk", buyer: "Org02", amount: {amount}}}"#);
+        let submit = format!("minidlt submit rows.jsonl --type trade --accept-keys --as network/users/{user}");
+        type_in(&cluster, &format!("seq {count} | jq -c '{row}' > rows.jsonl; {submit}"));
+    };
+    let await_inbox = |user: &str, parts: &[&str]| {
+        until(&format!("the inbox of {user} has {parts:?}"), || {
+            let (_, inbox) = minidlt(&cluster, user, &["inbox"]);
+            parts.iter().all(|part| inbox.contains(part))
+        });
+    };
+
+    report("trader", 2, "1");
+    await_inbox("admin-Org02", &["next: matched", "2 items"]);
+    await_inbox("trader", &["0 items"]);
+    // The second row differs.
+    report("admin-Org02", 2, ".");
+    await_inbox("trader", &["break: ", "1 item "]);
+    await_inbox("admin", &["break: ", "next: settled", "2 items"]);
+    report("trader", 1_100, "1");
+    await_inbox("admin-Org02", &["at least 1000 items"]);
+}

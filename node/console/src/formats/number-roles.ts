@@ -10,11 +10,8 @@
 
 import type { api } from "minidlt/browser";
 
+import { type NumberRole, ROLES, type RecordField } from "./field-description.js";
 import { stepsOf } from "./pointer.js";
-import type { RecordField } from "./record-fields.js";
-
-const ROLES = ["amount", "rate", "identifier"] as const;
-export type NumberRole = (typeof ROLES)[number];
 
 const PER_UNIT = /%|\b(per|each|unit|of one|percent|percentage|pct|average|avg)\b/;
 const AMOUNT = /\b(total|amount|sum|count|(number|no) of)\b/;

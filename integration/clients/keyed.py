@@ -430,6 +430,13 @@ class Keyed(unittest.TestCase):
         self.assertEqual(counts(public.load(summary, amend=True, insist=True)), {"new": 1})
         self.assertEqual(own.get("S-2")["content"]["kg"], 27)
 
+    def test_private_record_is_not_published_after_a_failover(self) -> None:
+        rows = [{"number": "S-3", "kg": 27}]
+        self.ledger.records(FEE, private_to=["Org03"]).load(rows)
+        with Ledger(self.ledger.user) as roaming:
+            roaming.connection.leave(roaming.connection.nodes[0])
+            self.assertEqual(counts(roaming.records(FEE).load(rows)), {"unchanged": 1})
+
     def test_private_type_needs_no_holders(self) -> None:
         ledger, invoices = self.ledger, self.ledger.records(INVOICE)
         rows = [{"number": f"I-{kg}", "to": "Org03", "kg": kg} for kg in range(2)]

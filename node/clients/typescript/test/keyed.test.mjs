@@ -422,6 +422,14 @@ describe("records with a key", () => {
     assert.equal((await own.get("S-2")).content.kg, 27);
   });
 
+  test("that are private are not published after a failover", async (t) => {
+    const rows = [{ number: "S-3", kg: 27 }];
+    await ledger.records(LOT, { privateTo: ["Org03"] }).load(rows);
+    const roaming = new Ledger({ ...ledger.user, nodes: [...ledger.user.nodes].reverse() });
+    t.after(() => roaming.close());
+    assert.deepEqual(counts(await roaming.records(LOT).load(rows)), { unchanged: 1 });
+  });
+
   test("of a private type go to the holders that they name", async () => {
     const type = `invoice-${Date.now()}`;
     const keyed = { key: ["number"], private: { holders: ["Org01", "/to"] } };

@@ -5,6 +5,7 @@ import { toHex } from "../encoding/bytes.js";
 import { askedJson, writeJson } from "../encoding/json.js";
 import { isBytes } from "../encoding/values.js";
 import { BadRows, Failed, LedgerError, Refused, type RowFault } from "../errors.js";
+import type { User } from "../platform.js";
 import { theVerifier } from "../proofs/proof.js";
 import { pause } from "../support/pause.js";
 import type { Connection } from "../transport/connection.js";
@@ -69,7 +70,7 @@ export async function jsonOfRows(rows: Rows<unknown>): Promise<string> {
 }
 
 export async function runTask<Result, Progress>(
-  { connection, privacy }: { readonly connection: Connection; readonly privacy: Privacy },
+  { user, connection, privacy }: { readonly user: User; readonly connection: Connection; readonly privacy: Privacy },
   start: { readonly task: object; readonly sheet: { readonly type: string; readonly holders: unknown } },
   rows: string,
   { send, sign, onProgress, parse, signal }: Handlers<Progress>,
@@ -91,9 +92,13 @@ export async function runTask<Result, Progress>(
       });
     }
     const json = http.body !== null && { type: "application/json", body: http.body };
-    const answer = textOf(
-      await connection.send(http.method, http.path, { ...json, only: http.only ?? undefined, signal }),
-    );
+    const request = { ...json, only: http.only ?? undefined, signal };
+    // Only one's own nodes know whether a compared row has the key of a private record.
+    const sending =
+      json && !http.only
+        ? connection.sendPreferring(user.identity.organisation, http.method, http.path, request)
+        : connection.send(http.method, http.path, request);
+    const answer = textOf(await sending);
     // Rows of a public type may match private records, too.
     isPrivate ||= http.only !== null || answer.includes('"private_id":');
     return answer;

@@ -76,6 +76,18 @@ export class Connection {
     return this.ask(method, path, request, (answer) => answer);
   }
 
+  /** Asks the nodes of this organisation, and others only if none of those can be reached. */
+  async sendPreferring(owner: string, method: Question["method"], path: string, request: Request): Promise<Answer> {
+    const restricted = { ...request, only: [owner] };
+    try {
+      return await this.send(method, path, { ...restricted, patienceMs: 0 });
+    } catch (error) {
+      if (error instanceof Refused && !error.mayBeThisNodes) throw error;
+      const isBusy = error instanceof Refused && error.isTransient;
+      return this.send(method, path, isBusy ? restricted : request);
+    }
+  }
+
   /**
    * Sends a request until a node answers it. All requests of this package may be repeated.
    *

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import httpx
 
-from ..errors import LedgerError, ProxyRefused, Unreachable
+from ..errors import LedgerError, ProxyRefused, Refused, Unreachable
 from ..user import User
 from .io import sleep
 from .node import Answer, AsyncNode
@@ -54,6 +54,20 @@ class AsyncConnection:
     ) -> httpx.Response:
         """Send a request until a node answers it. All requests of this package may be repeated."""
         return await self.first(lambda node: node.ask(method, path, **request), only=only)
+
+    async def send_preferring(self, owner: str, method: str, path: str, **request: Any) -> httpx.Response:
+        """Ask the nodes of this organisation, and others only if none of those can be reached."""
+        try:
+            return await self.first(
+                lambda node: node.ask(method, path, **request), only=[owner], is_enough=lambda: True
+            )
+        except Refused as refusal:
+            if not refusal.may_be_this_nodes:
+                raise
+            is_busy = refusal.is_transient
+        except LedgerError:
+            is_busy = False
+        return await self.send(method, path, only=[owner] if is_busy else None, **request)
 
     async def first(
         self,

@@ -177,7 +177,13 @@ class AsyncTask:
         if http["path"] == TYPES_PATH and not http["only"]:
             return json.dumps(await self.ledger._privacy.types([self.sheet["type"]]))
         body = {"content": http["body"], "headers": {"content-type": "application/json"}} if http["body"] else {}
-        answer = (await self.ledger.connection.send(http["method"], http["path"], only=http["only"], **body)).text
+        connection = self.ledger.connection
+        if body and not http["only"]:
+            # Only one's own nodes know whether a compared row has the key of a private record.
+            own = self.ledger.user.identity.organisation
+            answer = (await connection.send_preferring(own, http["method"], http["path"], **body)).text
+        else:
+            answer = (await connection.send(http["method"], http["path"], only=http["only"], **body)).text
         # Rows of a public type may match private records, too.
         self._is_private |= bool(http["only"]) or '"private_id":' in answer
         return answer

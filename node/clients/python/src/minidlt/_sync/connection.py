@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import httpx
 
-from ..errors import LedgerError, ProxyRefused, Unreachable
+from ..errors import LedgerError, ProxyRefused, Refused, Unreachable
 from ..user import User
 from .io import sleep
 from .node import Answer, Node
@@ -55,6 +55,20 @@ class Connection:
     ) -> httpx.Response:
         """Send a request until a node answers it. All requests of this package may be repeated."""
         return self.first(lambda node: node.ask(method, path, **request), only=only)
+
+    def send_preferring(self, owner: str, method: str, path: str, **request: Any) -> httpx.Response:
+        """Ask the nodes of this organisation, and others only if none of those can be reached."""
+        try:
+            return self.first(
+                lambda node: node.ask(method, path, **request), only=[owner], is_enough=lambda: True
+            )
+        except Refused as refusal:
+            if not refusal.may_be_this_nodes:
+                raise
+            is_busy = refusal.is_transient
+        except LedgerError:
+            is_busy = False
+        return self.send(method, path, only=[owner] if is_busy else None, **request)
 
     def first(
         self,

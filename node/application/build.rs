@@ -8,7 +8,8 @@ use std::{
 const SAMPLES: &str = "../samples";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    println!("cargo::rerun-if-changed={SAMPLES}");
+    // Not the whole folder: the quick start writes a journal there. The README lists each new example.
+    println!("cargo::rerun-if-changed={SAMPLES}/README.md");
     let mut files = Vec::new();
     collect(Path::new(SAMPLES), &mut files)?;
     files.sort();
@@ -27,6 +28,7 @@ fn collect(directory: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.join("network.yaml").is_file() || path.ends_with("scenarios") {
+            println!("cargo::rerun-if-changed={}", path.display());
             collect(&path, files)?;
         } else if path
             .extension()

@@ -5,6 +5,7 @@ use std::{fs, io::Write as _, path::PathBuf};
 use minidlt_client::{ClientError, NodeClient, Session, block_on, time::rfc3339};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::{
+    keyed::Document,
     private::{CustodyChange, PrivateRecord, Purge, Share, check_root},
     types::{Hash, Name},
 };
@@ -177,9 +178,9 @@ impl Show {
         }
         if self.save.is_some() && content.attachments.is_empty() {
             say::warn("nothing is saved: this revision has no attachments");
-            for document in latest(&node, &id, &private).await.iter().flat_map(|record| &record.documents) {
-                let (name, id) = (&document.name, document.transaction);
-                say::note(format_args!("another revision has {name}: minidlt private show {id} --save DIR"));
+            let latest = latest(&node, &id, &private).await;
+            for Document { name, transaction, .. } in latest.iter().flat_map(|record| &record.documents) {
+                say::note(format_args!("another revision has {name}: minidlt private show {transaction} --save DIR"));
             }
         }
         if let Some(directory) = &self.save {

@@ -41,8 +41,10 @@ pub struct Mailer {
 impl Mailer {
     /// Reads the subscriptions. The server is not asked yet.
     pub fn open(settings: Mail, data_dir: &Path) -> io::Result<Self> {
-        let from: Mailbox = settings.from.parse().map_err(|error| io::Error::other(format!("mail.from: {error}")))?;
-        let transport = transport(&settings, &from).map_err(|error| io::Error::other(format!("mail: {error}")))?;
+        let from: Mailbox =
+            settings.from.parse().map_err(|error| io::Error::other(format!("sign_in.mail.from: {error}")))?;
+        let transport =
+            transport(&settings, &from).map_err(|error| io::Error::other(format!("sign_in.mail: {error}")))?;
         Ok(Self { subscriptions: SubscriptionStore::open(data_dir)?, transport, from, url: settings.url })
     }
 

@@ -16,10 +16,8 @@ for part in "$@"; do
 done
 [ "$#" -eq 0 ] || parts=("$@")
 
-# Whether the targets for speed must be met; SIGKILLs in each mode; partitions of each kind; seconds of the longest
-# cuts, of the longest pauses and of the storm; transactions on the ledger of the node that loses it; seeds of the
-# simulation; seconds of fuzzing for each target.
-export TEST_SPEED_TARGETS="${TEST_SPEED_TARGETS:-1}"
+# SIGKILLs in each mode; partitions of each kind; seconds of the longest cuts, of the longest pauses and of the storm;
+# transactions on the ledger of the node that loses it; seeds of the simulation; seconds of fuzzing for each target.
 export TEST_SIGKILLS="${TEST_SIGKILLS:-200}"
 export TEST_PARTITIONS="${TEST_PARTITIONS:-5}"
 export TEST_CUT_SECONDS="${TEST_CUT_SECONDS:-120}"
@@ -70,7 +68,7 @@ row() { printf '| %s | %s |\n' "$1" "$2"; }
 # A function for each part of the run, and one for its rows in the table.
 processes() {
     step "the program" cargo build --release --locked -p minidlt
-    step "real processes" cargo test --release --locked --workspace --test faults
+    step "real processes" cargo test --release --locked --workspace --test faults -- --show-output
 }
 
 processes_rows() {

@@ -417,7 +417,7 @@ long_measurements() { tests --test contract_costs --test scale -- --nocapture --
 
 long_mirror() {
     TEST_MIRROR_KILLS=100 tests --test everyday mirror::kills:: -- --nocapture
-    TEST_SPEED_TARGETS=1 tests --test speed mirror:: -- --nocapture
+    TEST_LONG=1 tests --test speed mirror:: -- --nocapture
 }
 
 # Skips the tests in the mode in which they run every day.
@@ -508,8 +508,8 @@ long_workbooks() {
 }
 
 long_speed() {
-    TEST_SPEED_TARGETS=1 tests --test network -- fairness:: --nocapture --test-threads 1
-    TEST_SPEED_TARGETS=1 tests --test speed -- --nocapture --test-threads 1
+    tests --test network -- fairness:: --nocapture --test-threads 1
+    TEST_LONG=1 tests --test speed -- --nocapture --test-threads 1
 }
 
 # run_part PART: a part ends at its first failure, and the other parts still run.

@@ -1,7 +1,12 @@
 //! Measured values of a test run. They are printed, and appended to the file that `TEST_FIGURES` names. `faults.sh`
-//! makes its table from that file.
+//! makes its table from that file. A figure with an [`Aim`] is only printed, beside that aim.
+
+#[path = "../../protocol/tests/common/aim.rs"]
+mod aim;
 
 use std::{fmt::Display, fs::File, io::Write, time::Duration};
+
+pub use aim::{Aim, report_time};
 
 /// Reports a number. `faults.sh` adds up the numbers of the same name.
 pub fn count(name: &str, number: impl Display) {

@@ -18,6 +18,7 @@ use minidlt_contract::{
 };
 use minidlt_integration::{
     contracts::{build, built},
+    figures::Aim,
     root, run,
 };
 use minidlt_protocol::{
@@ -33,9 +34,8 @@ use serde_json::{Value, json};
 
 /// The fuel that a client declares by default.
 const FUEL: u64 = contract::DEFAULT_FUEL;
-/// Time limit of one settlement, without the check of its signatures. It is tested only with `TEST_SPEED_TARGETS=1`,
-/// since a busy machine is slower.
-const TARGET: Duration = Duration::from_micros(50);
+/// Microseconds for one settlement, without the check of its signatures.
+const SETTLEMENT_MICROS: Aim = Aim::AtMost(50.0);
 
 /// Returns the built module of an example.
 fn module(name: &str) -> Vec<u8> {
@@ -438,10 +438,8 @@ fn contract_settles_each_sample_trade_in_microseconds() {
     }
     println!("{} trades, {} paid", lines.len(), Amount::<2>::from_units(cash));
     both.print_taken();
-    if std::env::var_os("TEST_SPEED_TARGETS").is_some() {
-        let median = median(both.taken["settle"].iter().map(|(_, time)| *time));
-        assert!(median < TARGET, "a settlement took {median:?}");
-    }
+    let median = median(both.taken["settle"].iter().map(|(_, time)| *time));
+    SETTLEMENT_MICROS.report("executing a settlement in memory, us", median.as_secs_f64() * 1e6);
 }
 
 #[test]

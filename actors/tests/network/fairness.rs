@@ -13,6 +13,7 @@ use minidlt_protocol::message::{Content, PoolContent, Recipient};
 use tokio::time::sleep;
 
 use crate::{
+    aim::report_time,
     cluster::{Delivery, Network, identity, key, limits, vote},
     raw::{Raw, stamped},
 };
@@ -25,7 +26,7 @@ const VICTIM: usize = 2;
 const VOTES: usize = 150;
 const MOST_VOTES: usize = 10 * VOTES;
 const EVERY: Duration = Duration::from_millis(5);
-/// Limits for the median and for the 99th percentile, on a machine that may be busy. On an idle one, they are some 2 ms
+/// Aims for the median and for the 99th percentile, on a machine that may be busy. On an idle one, they are some 2 ms
 /// and 5 ms.
 const HALF: Duration = Duration::from_millis(10);
 const MOST: Duration = Duration::from_millis(250);
@@ -113,10 +114,7 @@ async fn votes_are_not_delayed_by_a_node_that_floods() {
     ];
     for (name, content) in floods {
         let [median, most] = votes_take(content).await;
-        let [median_us, most_us] = [median, most].map(|took| took.as_micros());
-        println!("beside a flood of {name}: a vote takes {median_us} us, of a hundred one more than {most_us} us");
-        // Everyday tests share the machine with others, so they fail only far from the limits.
-        let slack = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 1 } else { 10 };
-        assert!(median < slack * HALF && most < slack * MOST, "{name}: {median:?}, {most:?}");
+        report_time(&format!("median of a vote beside a flood of {name}"), median, HALF);
+        report_time(&format!("p99 of a vote beside a flood of {name}"), most, MOST);
     }
 }

@@ -1,6 +1,8 @@
 //! Nodes that connect, exchange messages, lose their connections and connect again.
 
 mod address_change;
+#[path = "../../../protocol/tests/common/aim.rs"]
+mod aim;
 mod api;
 mod certificates;
 mod changes;

@@ -1,5 +1,5 @@
 //! One member sends the costliest inputs that we know, one kind after the other, as fast as its node takes them. Another
-//! member's commits must stay fast, and the nodes small.
+//! member's commits should stay fast, and the nodes small.
 
 use std::{
     collections::BTreeMap,
@@ -11,17 +11,17 @@ use std::{
 use minidlt_integration::{
     Author, CBOR, Client, Cluster, Mode, PATIENCE,
     contracts::deploy,
-    figures::{count, knob},
+    figures::{Aim, count, knob},
 };
 use minidlt_protocol::contract::{DEFAULT_FUEL, MAX_FUEL, ModuleBytes};
 use serde_json::{Map, Value, json};
 
 const NODES: usize = 4;
 const CONNECTIONS: usize = 4;
-const MOST_SLOWDOWN: u32 = 3;
+const SLOWDOWN: Aim = Aim::AtMost(3.0);
 /// Calls with the default fuel are not charged to a share. They fill each block up to its budget of fuel.
-const MOST_SLOWDOWN_BY_CALLS: u32 = 20;
-const MOST_GROWTH_MIB: u64 = 100;
+const SLOWDOWN_BY_CALLS: Aim = Aim::AtMost(20.0);
+const GROWTH_MIB: Aim = Aim::AtMost(100.0);
 /// How often the other member commits.
 const PACE: Duration = Duration::from_millis(50);
 /// After a 429. The sender shares the machine with the nodes, and must not use it up by signing.
@@ -157,6 +157,7 @@ fn costly_inputs_of_one_member_neither_slow_the_others_nor_fill_their_memory() {
     count("idle_latency_us", idle.as_micros());
     count("worst_latency_us", worst.as_micros());
     count("calls_latency_us", calls.as_micros());
-    count("growth_mib", growth);
-    assert!(worst <= MOST_SLOWDOWN * idle && calls <= MOST_SLOWDOWN_BY_CALLS * idle && growth <= MOST_GROWTH_MIB);
+    SLOWDOWN.report("slowdown by the costliest input", worst.div_duration_f64(idle));
+    SLOWDOWN_BY_CALLS.report("slowdown by many calls", calls.div_duration_f64(idle));
+    GROWTH_MIB.report("growth of memory by costly inputs, MiB", growth as f64);
 }

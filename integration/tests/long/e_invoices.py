@@ -184,6 +184,11 @@ def compare(directory):
     return "FAILED" not in outcomes
 
 
+def report(name, figure, most):
+    verdict = "met" if figure <= most else "missed"
+    print(f"AIM {verdict}: {name}: {figure:.2f} (at most {most})")
+
+
 def measure(count, *flags):
     """Each invoice has ten lines."""
     text = (SAMPLE / "invoice.xml").read_text(encoding="utf-8")
@@ -198,11 +203,12 @@ def measure(count, *flags):
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as process:
         for line in process.stdout:
             if ".xml: {" in line and "/9999.xml" in line:
-                print(f"read in {time.monotonic() - began:.1f} s (aim: 10 s)")
+                report(f"reading {count} invoices, s", time.monotonic() - began, 10)
         _, status, usage = os.wait4(process.pid, 0)
     assert status == 0 and f"{count} new" in line, line
     seconds = time.monotonic() - began
-    print(f"{count} invoices of {len(text)} bytes {flags}: {seconds:.1f} s, {usage.ru_maxrss >> 10} MiB (aim: 300 MiB)")
+    print(f"{count} invoices of {len(text)} bytes {flags}: {seconds:.1f} s")
+    report(f"peak memory for {count} invoices, MiB", usage.ru_maxrss >> 10, 300)
 
 
 program, *directories = (Path(word).resolve() for word in sys.argv[1:])

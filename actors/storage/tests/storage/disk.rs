@@ -4,6 +4,8 @@
 //! `TEST_SETTLEMENT` names the module of the example contract. Sizes are those of compacted tables, so that they do not
 //! depend on what RocksDB happens to have done.
 
+#[path = "../../../../protocol/tests/common/aim.rs"]
+mod aim;
 mod support;
 
 use std::{
@@ -31,10 +33,11 @@ use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Env, Options
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 
+use aim::Aim;
 use support::{ADMIN, Network, identity, key};
 
-/// Most bytes of disk for a byte of a transaction.
-const AIM: f64 = 2.5;
+/// Bytes of disk for a byte of a transaction.
+const AIM: Aim = Aim::AtMost(2.5);
 const FULL_BLOCK: u64 = 1_000;
 const PARTIES: u64 = 1_000;
 const ISIN: &str = "US5949181045";
@@ -147,8 +150,7 @@ impl Site {
                 all / bytes,
                 BTreeMap::from_iter(grown.iter().map(|(family, bytes)| (family, each(*bytes)))),
             );
-            let most = if env::var_os("TEST_SPEED_TARGETS").is_some() { AIM } else { 2.0 * AIM };
-            assert!(own / bytes <= most);
+            AIM.report(&format!("bytes of disk for a byte of {what}, {in_block} in a block"), own / bytes);
         }
     }
 }

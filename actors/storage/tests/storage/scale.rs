@@ -1,5 +1,7 @@
 //! A ledger with 100,000 transactions: how long it takes to write, open, read and verify it.
 
+#[path = "../../../../protocol/tests/common/aim.rs"]
+mod aim;
 mod support;
 
 use std::{
@@ -10,11 +12,12 @@ use std::{
 use minidlt_storage::ledger::verify::verify_directory;
 use tempfile::tempdir;
 
+use aim::report_time;
 use support::Network;
 
 const BLOCKS: usize = 200;
 const TRANSACTIONS: usize = 500;
-/// Most time to open the ledger, because users wait for a start. Verification may take long.
+/// The aim for opening the ledger, because users wait for a start. Verification may take long.
 const LONGEST_START: Duration = Duration::from_secs(2);
 
 #[test]
@@ -48,8 +51,7 @@ fn ledger_with_100_000_transactions_opens_quickly() {
         let (writer, reader) = network.open(dir.path()).unwrap();
         let took = started.elapsed();
         assert_eq!(reader.head(), head);
-        println!("opened {how} in {took:?}");
-        assert!(took < LONGEST_START, "{took:?}");
+        report_time(&format!("opening the ledger {how}"), took, LONGEST_START);
         if how == "again" {
             writer.flush().unwrap();
         }

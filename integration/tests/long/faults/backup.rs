@@ -8,7 +8,7 @@ use std::{
 
 use minidlt_integration::{
     Cluster, Mode, Plan, figures,
-    probe::{ALL, BOUND, Run},
+    probe::{ALL, RECOVERY_AIM, Run},
     program, run, until,
 };
 use serde_json::Value;
@@ -33,7 +33,7 @@ fn backup_restores_a_node_and_it_catches_up() {
     let probe = run.prepare();
     run.measure(probe, "restored");
     figures::count("backups_restored", 1);
-    run.check(BOUND);
+    run.check(RECOVERY_AIM);
 }
 
 fn post(cluster: &Cluster, name: &str) -> (u16, String) {

@@ -19,8 +19,8 @@ const HOUR: Duration = Duration::from_secs(3_600);
 /// Status of the answer to a transaction that has expired or is from the future.
 const OF_ANOTHER_TIME: u16 = 422;
 const HALF_AN_HOUR_MILLIS: u64 = 1_800_000;
-/// Time within which a node takes part again after its clock was corrected. It is a little more than the longest delay
-/// before a node reconnects.
+/// Time within which a node should take part again after its clock was corrected. It is a little more than the longest
+/// delay before a node reconnects.
 const REJOINS: Duration = Duration::from_secs(10);
 
 #[test]

@@ -16,7 +16,7 @@ use std::{
 
 use minidlt_integration::{
     Author, CBOR, Cluster, Fate, Memory, Mode, Plan, figures,
-    probe::{ALL, BOUND, Run},
+    probe::{ALL, RECOVERY_AIM, Run},
     until,
 };
 use minidlt_protocol::transaction::{Body, Content, Operation};
@@ -69,7 +69,7 @@ fn descriptor_exhaustion_loses_nothing_and_the_node_recovers() {
     run.cluster.wait_ready(VICTIM);
     let probe = run.prepare();
     run.measure(probe, "descriptors_freed");
-    run.check(BOUND);
+    run.check(RECOVERY_AIM);
 }
 
 /// Clients that connect and send nothing. They replace each connection that is closed.

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Link, Net, PATIENCE, not_run};
+use minidlt_integration::{Link, Net, PATIENCE, figures::report_time, not_run};
 
 const PORT: u16 = 9_000;
 const WITHIN: Duration = Duration::from_millis(500);
@@ -102,8 +102,10 @@ fn links_that_are_slow_or_lossy_deliver_all_data_late() {
     let (delay, jitter) = (Duration::from_millis(50), Duration::from_millis(20));
     net.links().between(&[0], &[1], Link { delay, ..Link::OPEN });
     let stream = connect(&net).expect("a slow link");
+    stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
     let took = round_trip(&stream, 1).expect("a slow link");
-    assert!((2 * delay..4 * delay).contains(&took), "{took:?}");
+    assert!(took >= 2 * delay, "{took:?}");
+    report_time("round trip on a simulated slow link", took, 4 * delay);
 
     // This must fit into the sockets' buffers, since everything is written before anything is read.
     net.links().between(&[0], &[1], Link { bytes_per_second: Some(128 << 10), ..Link::OPEN });
@@ -115,7 +117,6 @@ fn links_that_are_slow_or_lossy_deliver_all_data_late() {
         &[1],
         Link { delay: jitter, jitter, loss_percent: 5, duplicate_percent: 5, ..Link::OPEN },
     );
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
     for _ in 0..20 {
         round_trip(&stream, 20_000).expect("TCP heals it");
     }

@@ -1,12 +1,13 @@
 //! Partitions: links that are cut in one or both directions, once or repeatedly. Also links that lose, delay, reorder
-//! and duplicate packets. Two seconds after the links are healed, every node must have committed a new transaction,
+//! and duplicate packets. After the links are healed, every node must commit a new transaction. The aim is two seconds,
 //! however long the partition was.
 
 use std::{thread::sleep, time::Duration};
 
 use minidlt_integration::{
     Link, Links, Mode, Plan, Random, figures,
-    probe::{ALL, BOUND, Run, start_apart},
+    probe::{ALL, RECOVERY_AIM, Run, start_apart},
+    until,
 };
 
 /// Longer than a silent session stays open, and longer than TCP's first retransmission timeouts.
@@ -119,12 +120,12 @@ impl Net {
         self.0.cluster.links()
     }
 
-    /// Applies `cut` for some time, and checks that transactions are committed meanwhile.
+    /// Applies `cut` for at least this long, and checks that transactions are committed meanwhile.
     fn go_on(&self, cut: &dyn Fn(&Links), lasts: Duration) {
         let known = self.0.load.known();
         cut(self.links());
         sleep(lasts);
-        assert!(self.0.load.known() > known, "a quorum goes on");
+        until("a quorum goes on", || self.0.load.known() > known);
     }
 
     /// Applies `cut` for some time, and checks that nothing is committed meanwhile.
@@ -162,6 +163,6 @@ impl Net {
         ] {
             figures::count(name, packets);
         }
-        self.0.check(BOUND);
+        self.0.check(RECOVERY_AIM);
     }
 }

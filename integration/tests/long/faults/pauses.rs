@@ -4,7 +4,8 @@ use std::{thread::sleep, time::Duration};
 
 use minidlt_integration::{
     Cluster, Mode, Plan, figures,
-    probe::{ALL, BOUND, Run},
+    probe::{ALL, RECOVERY_AIM, Run},
+    until,
 };
 
 /// Longer than a silent session stays open.
@@ -19,10 +20,10 @@ fn paused_node_does_not_stop_others_and_rejoins() {
         run.cluster.pause_node(node);
         let known = run.load.known();
         sleep(pause);
-        assert!(run.load.known() > known, "three of four go on");
+        until("three of four go on", || run.load.known() > known);
         resume(&mut run, &[node]);
     }
-    run.check(BOUND);
+    run.check(RECOVERY_AIM);
 }
 
 #[test]
@@ -38,7 +39,7 @@ fn paused_nodes_without_quorum_halt_commits_until_resumed() {
         assert_eq!(run.cluster.height(0), height, "two of four commit nothing");
         resume(&mut run, &paused);
     }
-    run.check(BOUND);
+    run.check(RECOVERY_AIM);
 }
 
 fn resume(run: &mut Run, nodes: &[usize]) {

@@ -8,7 +8,7 @@ use std::{
 
 use minidlt_integration::{
     Link, Mode, Plan, Random, figures,
-    probe::{ALL, BOUND, Run, start_apart},
+    probe::{ALL, RECOVERY_AIM, Run, start_apart},
 };
 
 const SECONDS: u64 = 20;
@@ -34,7 +34,7 @@ fn random_faults_lose_no_transactions() {
         sleep(Duration::from_millis(pause));
     }
     storm.calm();
-    storm.run.check(BOUND);
+    storm.run.check(RECOVERY_AIM);
 }
 
 struct Storm {

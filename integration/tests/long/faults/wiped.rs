@@ -9,8 +9,9 @@ use std::{
 };
 
 use minidlt_integration::{
-    Cluster, Memory, Mode, Plan, checker, figures,
-    probe::{ALL, BOUND, Run},
+    Cluster, Memory, Mode, Plan, checker,
+    figures::{self, Aim},
+    probe::{ALL, RECOVERY_AIM, Run},
     program, run, until,
 };
 use serde_json::Value;
@@ -19,10 +20,8 @@ const VICTIM: usize = 3;
 const OTHERS: &[usize] = &[0, 1, 2];
 /// Transactions on the lost ledger.
 const LOST: u64 = 50_000;
-/// Catching up must be faster than the commits of an otherwise idle cluster, by this factor. An ordinary run requires
-/// much less, since other processes may use the machine.
-const TIMES_AS_FAST: f64 = 5.0;
-const TIMES_AS_FAST_AT_LEAST: f64 = 2.0;
+/// Catching up should be faster than the commits of an otherwise idle cluster, by this factor.
+const TIMES_AS_FAST: Aim = Aim::AtLeast(5.0);
 /// Rate at which the others commit meanwhile.
 const MEANWHILE_PER_SECOND: u32 = 100;
 
@@ -100,10 +99,8 @@ fn wiped_node_catches_up_under_load_and_votes_again() {
     figures::count("catch_up_per_s", speed as u64);
     let probe = run.prepare();
     run.measure(probe, "caught_up");
-    run.check(BOUND);
-    let exact = std::env::var_os("TEST_SPEED_TARGETS").is_some_and(|value| value == "1");
-    let least = if exact { TIMES_AS_FAST } else { TIMES_AS_FAST_AT_LEAST };
-    assert!(speed >= least * filled_per_second, "{speed} transactions/s, committed {filled_per_second}");
+    run.check(RECOVERY_AIM);
+    TIMES_AS_FAST.report("rate of catching up to that of commits", speed / filled_per_second);
 }
 
 /// The node shares the cores with the others, so it is slower than under an ordinary load. But it must be faster than

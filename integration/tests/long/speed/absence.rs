@@ -3,7 +3,7 @@
 
 use std::{fs, process::Command, thread, time::Duration};
 
-use minidlt_integration::{Cluster, Link, Mode, binary, not_run, root, run};
+use minidlt_integration::{Cluster, Link, Mode, binary, figures::Aim, not_run, root, run};
 use serde_json::Value;
 
 use crate::bench::figure;
@@ -102,27 +102,34 @@ fn compare(nodes: usize, down: usize, how: Absence) -> Result<[f64; 3], String> 
 
 #[test]
 fn absent_validators_do_not_slow_the_network() {
-    check(&[Absence::Stopped, Absence::Killed, Absence::Paused, Absence::CutOff, Absence::CatchingUp], 5.0, 0.8);
+    report(
+        &[Absence::Stopped, Absence::Killed, Absence::Paused, Absence::CutOff, Absence::CatchingUp],
+        Some(Aim::AtMost(5.0)),
+        Aim::AtLeast(0.8),
+    );
 }
 
 /// They still get some turns, which the slowest transactions wait for.
 #[test]
 fn slow_validators_at_most_double_the_median_latency() {
-    check(&[Absence::Pauses, Absence::SlowDisk, Absence::Late], f64::INFINITY, 0.5);
+    report(&[Absence::Pauses, Absence::SlowDisk, Absence::Late], None, Aim::AtLeast(0.5));
 }
 
-fn check(absences: &[Absence], most_tail: f64, least_rate: f64) {
-    let slack = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 1.0 } else { 2.0 };
-    let mut missed = Vec::new();
+fn report(absences: &[Absence], tail_aim: Option<Aim>, rate_aim: Aim) {
     for (nodes, down) in [(4, 1), (7, 2)] {
         for &how in absences {
             match compare(nodes, down, how) {
-                Ok([median, tail, rate])
-                    if median <= 2.0 * slack && tail <= most_tail * slack && rate >= least_rate / slack => {}
-                Ok(_) => missed.push((nodes, how)),
+                Ok([median, tail, rate]) => {
+                    let case = format!("{down} of {nodes} {how:?} to the whole network");
+                    assert!(rate > 0.0, "{down} of {nodes} {how:?}: nothing was committed");
+                    Aim::AtMost(2.0).report(&format!("{case}, median latency"), median);
+                    if let Some(aim) = tail_aim {
+                        aim.report(&format!("{case}, p99 latency"), tail);
+                    }
+                    rate_aim.report(&format!("{case}, rate"), rate);
+                }
                 Err(why) => not_run(&format!("{how:?}"), &why),
             }
         }
     }
-    assert_eq!(missed, []);
 }

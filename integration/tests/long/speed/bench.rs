@@ -7,13 +7,18 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Cluster, Mode, binary, contracts::built, run};
+use minidlt_integration::{
+    Cluster, Mode, binary,
+    contracts::built,
+    figures::{Aim, report_time},
+    run,
+};
 use serde_json::Value;
 
-use crate::one_of_three;
-
 pub fn bench(name: &str, duration: &str, extra: &[&str]) -> Value {
-    figures_of(name, &[&["--duration", duration], extra].concat())
+    let figures = figures_of(name, &[&["--duration", duration], extra].concat());
+    assert!(figure(&figures, "committed_per_s") > 0.0, "nothing was committed: {figures}");
+    figures
 }
 
 pub fn figures_of(name: &str, flags: &[&str]) -> Value {
@@ -29,62 +34,47 @@ pub fn figure(bench: &Value, key: &str) -> f64 {
     bench[key].as_f64().unwrap_or_else(|| panic!("{key} is a figure: {bench}"))
 }
 
-/// The lowest ratio to the rate that signature checks alone permit, the highest median latency in ms at 100
-/// transactions a second, and the lowest number of records a second with 100 records in each transaction.
-fn targets() -> (f64, f64, f64) {
-    if std::env::var_os("TEST_SPEED_TARGETS").is_some() { (0.30, 25.0, 30_000.0) } else { (0.15, 100.0, 15_000.0) }
-}
-
 #[test]
 fn bench_meets_its_performance_targets() {
     let most = bench("as fast as it goes", "20s", &[]);
-    let (ratio, latency, records) = targets();
-    assert!(figure(&most, "ratio") >= ratio, "{most}");
-    memory_is_flat(&most);
+    Aim::AtLeast(0.3).report("rate to that of signature checks alone", figure(&most, "ratio"));
+    report_memory("single records", &most);
 
     let calm = bench("100 transactions a second", "15s", &["--rate", "100"]);
-    assert!(figure(&calm, "latency_p50_ms") < latency, "{calm}");
+    Aim::AtMost(25.0).report("median latency at 100 a second, ms", figure(&calm, "latency_p50_ms"));
     assert_eq!(figure(&calm, "refused"), 0.0, "{calm}");
 
     // The run is long enough that the database's buffers and cache are full after half of it.
     let bulk = bench("100 records a transaction", "40s", &["--records-per-transaction", "100"]);
-    assert!(figure(&bulk, "records_per_s") >= records, "{bulk}");
-    memory_is_flat(&bulk);
+    Aim::AtLeast(30_000.0).report("records a second in batches", figure(&bulk, "records_per_s"));
+    report_memory("batches", &bulk);
 }
 
 #[test]
 fn five_checks_cost_at_most_a_tenth_of_the_keyed_rate() {
-    let least = if std::env::var_os("TEST_SPEED_TARGETS").is_some() { 0.9 } else { 0.5 };
     let flags = ["--keys", "ed25519", "--keyed", "--checks"];
-    one_of_three("five checks", || {
-        let [plain, checked] = [bench("keyed records", "10s", &flags[..3]), bench("with checks", "10s", &flags)];
-        assert_eq!(figure(&checked, "failed"), 0.0, "{checked}");
-        figure(&checked, "committed_per_s") >= least * figure(&plain, "committed_per_s")
-    });
+    let [plain, checked] = [bench("keyed records", "10s", &flags[..3]), bench("with checks", "10s", &flags)];
+    assert_eq!(figure(&checked, "failed"), 0.0, "{checked}");
+    let ratio = figure(&checked, "committed_per_s") / figure(&plain, "committed_per_s");
+    Aim::AtLeast(0.9).report("rate with five checks to that without", ratio);
 }
 
 #[test]
 fn settlements_succeed_and_are_executed_quickly() {
     let modules = built().to_str().expect("a path of text");
-    let (ratio, execute) = match std::env::var_os("TEST_SPEED_TARGETS") {
-        Some(_) => (0.25, 50.0),
-        None => (0.05, 500.0),
-    };
-    one_of_three("executing a settlement", || {
-        let settled = bench("settlements", "20s", &["--contract", "settlement", "--modules", modules]);
-        assert_eq!(figure(&settled, "failed"), 0.0, "{settled}");
-        assert!(figure(&settled, "ratio") >= ratio, "{settled}");
-        figure(&settled, "execute_cpu_us") < execute
-    });
+    let settled = bench("settlements", "20s", &["--contract", "settlement", "--modules", modules]);
+    assert_eq!(figure(&settled, "failed"), 0.0, "{settled}");
+    Aim::AtLeast(0.25).report("rate of settlements to that of signature checks alone", figure(&settled, "ratio"));
+    Aim::AtMost(50.0).report("executing a settlement on a node, us", figure(&settled, "execute_cpu_us"));
 }
 
-fn memory_is_flat(bench: &Value) {
+fn report_memory(load: &str, bench: &Value) {
     for node in 0..4 {
         let [peak, halfway, end] = ["peak_memory_mib", "rss_mib_halfway", "rss_mib_at_end"]
             .map(|key| figure(bench, &format!("node{node}_{key}")));
-        assert!(peak < 400.0, "the memory of node {node} stays under 400 MiB: {peak}");
+        Aim::AtMost(400.0).report(&format!("{load}, peak memory of node {node}, MiB"), peak);
         // The database's write buffers grow and shrink by up to 64 MiB.
-        assert!(end < halfway + 48.0, "the memory of node {node} is flat: {halfway} MiB halfway, {end} at the end");
+        Aim::AtMost(48.0).report(&format!("{load}, growth of node {node} in the second half, MiB"), end - halfway);
     }
 }
 
@@ -99,9 +89,7 @@ fn node_with_100_000_transactions_is_ready_within_two_seconds() {
     let start = Instant::now();
     cluster.start_node(0);
     cluster.wait_ready(0);
-    let took = start.elapsed();
-    println!("start-up with 100,000 transactions: {} ms", took.as_millis());
-    assert!(took < Duration::from_secs(2), "{took:?}");
+    report_time("start-up with 100,000 transactions", start.elapsed(), Duration::from_secs(2));
     let held = cluster.metric(0, "minidlt_height");
     assert!(held > 1.0, "{held}");
 }

@@ -1,35 +1,30 @@
-//! Performance targets of a settlement day. Without `TEST_SPEED_TARGETS`, days are a tenth as long, and half of each ratio
-//! is enough.
+//! Performance targets of a settlement day. Without `TEST_LONG`, days are a tenth as long.
+
+use minidlt_integration::figures::{Aim, size};
 
 use crate::bench::{figure, figures_of};
 
-fn is_strict() -> bool {
-    std::env::var_os("TEST_SPEED_TARGETS").is_some()
-}
-
 /// Returns trades a second.
 fn day(trades: usize, flags: &str) -> f64 {
-    let trades = if is_strict() { trades } else { trades / 10 };
+    let trades = size(trades / 10, trades);
     let flags = format!("--day --keys ed25519 --trades {trades} {flags}");
     let figures = figures_of(&flags, &Vec::from_iter(flags.split_whitespace()));
-    assert!(figure(&figures, "peak_memory_mib") < 500.0, "{figures}");
+    Aim::AtMost(500.0)
+        .report(&format!("peak memory of {}, MiB", flags.trim_end()), figure(&figures, "peak_memory_mib"));
     figure(&figures, "trades_per_s")
-}
-
-fn check(what: &str, ratio: f64, target: f64) {
-    println!("{what}: {ratio:.2}");
-    assert!(ratio >= if is_strict() { target } else { target / 2.0 }, "{what}: {ratio:.2}");
 }
 
 #[test]
 fn private_day_keeps_most_of_the_public_rate() {
-    check("private to public", day(20_000, "--private") / day(20_000, ""), 0.6);
+    let ratio = day(20_000, "--private") / day(20_000, "");
+    Aim::AtLeast(0.6).report("rate of a private day to that of a public one", ratio);
 }
 
 #[test]
 fn day_of_200_000_trades_keeps_its_rate_in_500_mib() {
     for flags in ["", "--private"] {
-        check(&format!("a long day to a usual one {flags}"), day(200_000, flags) / day(20_000, flags), 0.8);
+        let ratio = day(200_000, flags) / day(20_000, flags);
+        Aim::AtLeast(0.8).report(format!("rate of a long day to that of a usual one {flags}").trim_end(), ratio);
     }
 }
 

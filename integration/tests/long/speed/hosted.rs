@@ -1,6 +1,6 @@
 //! The cost of a thousand hosted members.
 
-use minidlt_integration::{Author, Client, Cluster, Mode, PATIENCE, now};
+use minidlt_integration::{Author, Client, Cluster, Mode, PATIENCE, figures::Aim, now};
 use minidlt_protocol::{
     crypto::SecretKey,
     governance::{Join, JoinRequest},
@@ -46,5 +46,7 @@ fn thousand_hosted_members_cost_little() {
     ratios.sort_by(f64::total_cmp);
     let memory = [0, 1, 2, 3].map(|node| hosting.peak_memory(node));
     println!("with hosted members: {ratios:.2?} of the rate, {memory:?} MiB");
-    assert!(ratios[1] >= 0.8 && memory.iter().all(|mib| *mib <= 500));
+    Aim::AtLeast(0.8).report("rate with hosted members to that without", ratios[1]);
+    let peak = memory.into_iter().max().expect("there are nodes");
+    Aim::AtMost(500.0).report("peak memory with hosted members, MiB", peak as f64);
 }

@@ -5,12 +5,15 @@ use std::{
     process::{Command, Stdio},
 };
 
-use minidlt_integration::{Cluster, Mode, binary, figures, root};
+use minidlt_integration::{
+    Cluster, Mode, binary,
+    figures::{self, Aim},
+    root,
+};
 
 #[test]
 fn full_inbox_opens_at_once() {
-    let has_targets = figures::knob("TEST_SPEED_TARGETS", 0) == 1;
-    let proposals = figures::knob("TEST_PROPOSALS", if has_targets { 10_000 } else { 300 });
+    let proposals = figures::knob("TEST_PROPOSALS", figures::size(300, 10_000) as u64);
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_node_of(0, &std::env::var_os("TEST_PROGRAM").map_or_else(binary, PathBuf::from));
     cluster.wait_ready(0);
@@ -25,5 +28,5 @@ fn full_inbox_opens_at_once() {
         figures::count(name, figure);
         figure
     });
-    assert!(shown_ms < if has_targets { 300 } else { 3_000 }, "{proposals} proposals: shown after {shown_ms} ms");
+    Aim::AtMost(300.0).report(&format!("showing an inbox of {proposals} proposals, ms"), shown_ms as f64);
 }

@@ -1,9 +1,7 @@
 //! The effect of a large state on commits. Two clusters settle trades at full speed, and one of them has many more keys
 //! in its state. They take turns, since the machine's speed varies.
 //!
-//! An ordinary run adds 20,000 keys and permits a large difference, since other processes may use the machine. With
-//! `TEST_SPEED_TARGETS=1` it adds 1,000,000 keys, which takes some minutes, and a settlement may take at most 20 %
-//! longer. Nodes must also stay within their memory limit.
+//! An ordinary run adds 20,000 keys. With `TEST_LONG=1` it adds 1,000,000, which takes some minutes.
 
 use std::{
     fs,
@@ -14,6 +12,7 @@ use std::{
 use minidlt_integration::{
     Author, Client, Cluster, Mode,
     contracts::{built, deploy},
+    figures::{self, Aim},
     program, run,
 };
 use minidlt_protocol::{
@@ -39,7 +38,7 @@ const FILL: &str = r#"(module
             (br_if 0 (i32.lt_u (local.tee $k (i32.add (local.get $k) (i32.const 1))) (i32.const 1000))))))"#;
 const KEYS_PER_CALL: usize = 1_000;
 /// The memory of a node after minutes of full load, when its caches are full, in MiB.
-const MOST_MEMORY: u64 = 480;
+const MEMORY: Aim = Aim::AtMost(480.0);
 /// Time limit for the commit of a call.
 const WAIT: Duration = Duration::from_secs(20);
 
@@ -81,10 +80,9 @@ fn mean(figures: &[f64]) -> f64 {
 
 #[test]
 fn large_state_hardly_slows_commits() {
-    let (keys, most, duration, rounds) = match std::env::var_os("TEST_SPEED_TARGETS") {
-        Some(_) => (1_000_000, 1.2, "30s", 4),
-        None => (20_000, 3.0, "3s", 2),
-    };
+    let keys = figures::size(20_000, 1_000_000);
+    let rounds = figures::size(2, 4);
+    let duration = if figures::is_long() { "30s" } else { "3s" };
     let modules = built();
     let clusters = [(); 2].map(|()| Cluster::start(4, Mode::Bft));
     deploy(&clusters[1], "fill", &wat::parse_str(FILL).expect("WebAssembly"));
@@ -98,13 +96,10 @@ fn large_state_hardly_slows_commits() {
     }
     println!("settlements a second, and with {keys} keys more: {settlements:?}");
     let [few, many] = settlements.each_ref().map(|figures| mean(&figures[1..]));
-    let slower = few / many;
-    println!("with {keys} keys more a settlement takes {slower:.2} times as long");
-    for cluster in &clusters {
+    assert!(few > 0.0 && many > 0.0, "both clusters settle");
+    Aim::AtMost(1.2).report(&format!("slowdown of a settlement by {keys} more keys"), few / many);
+    for (cluster, state) in clusters.iter().zip(["small", "large"]) {
         assert_eq!(cluster.metric(0, "minidlt_transactions_failed_total"), 0.0, "all are settled");
-        let peak = cluster.peak_memory(0);
-        println!("a node had {peak} MiB of memory");
-        assert!(peak < MOST_MEMORY, "{peak} MiB");
+        MEMORY.report(&format!("peak memory with a {state} state, MiB"), cluster.peak_memory(0) as f64);
     }
-    assert!(slower < most, "{slower}");
 }

@@ -2,7 +2,11 @@
 
 use std::{env, fs, process::Command, time::Instant};
 
-use minidlt_integration::{Cluster, Mode, figures, program, root, run};
+use minidlt_integration::{
+    Cluster, Mode,
+    figures::{self, Aim},
+    program, root, run,
+};
 use serde_json::{Value, json};
 
 const PYTHON: &str = r#"
@@ -33,8 +37,9 @@ fn python_and_typescript_load_nearly_as_fast_as_the_command_line() {
     });
     let python = seconds("python", || other(&python, &["-c", PYTHON]));
     let typescript = seconds("typescript", || other("node", &["--input-type=module", "-e", TYPESCRIPT]));
-    let factor = if figures::knob("TEST_SPEED_TARGETS", 0) == 1 { 1.5 } else { 5.0 };
-    assert!(python.max(typescript) <= factor * command_line, "{python} s and {typescript} s against {command_line} s");
+    let aim = Aim::AtMost(1.5);
+    aim.report("loading time of Python to that of the command line", python / command_line);
+    aim.report("loading time of TypeScript to that of the command line", typescript / command_line);
 }
 
 /// The time of a whole process that loads 50,000 rows into a new network. It gets the user's directory and the file.

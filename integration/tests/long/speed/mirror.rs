@@ -2,20 +2,23 @@
 
 use std::time::{Duration, Instant};
 
-use minidlt_integration::{Cluster, Foreground, Mode, Postgres, figures, program, run, until};
+use minidlt_integration::{
+    Cluster, Foreground, Mode, Postgres,
+    figures::{self, Aim},
+    program, run, until,
+};
 
 const TABLES: [&str; 3] = ["ledger_blocks", "ledger_transactions", "ledger_records"];
 
 #[test]
 fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
-    let has_targets = figures::knob("TEST_SPEED_TARGETS", 0) == 1;
     let (mut cluster, server) = (Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]), Postgres::start());
     cluster.start_all();
     let bench =
         |flags: &str| run(program(&[]).arg("bench").args(flags.split(' ')).arg("--network").arg(cluster.network()));
     // Each record has a transaction of its own, and so two rows.
     let mut committed = 0;
-    while committed < if has_targets { 1_000_000 } else { 50_000 } {
+    while committed < figures::size(50_000, 1_000_000) as u64 {
         let said = bench("--duration 6s");
         committed +=
             said.lines().find_map(|line| line.strip_prefix("committed ")?.trim().parse::<u64>().ok()).expect("a count");
@@ -52,14 +55,11 @@ fn mirror_is_nearly_as_fast_as_copy_and_has_new_rows_at_once() {
          from ledger_transactions t join ledger_blocks b using (height) where height > {before}"
     );
     let p99 = number(&server, &p99);
-    for (name, figure) in
-        [("records", records), ("mirror_per_s", rate), ("plain_copy_per_s", plain), ("delay_p99_ms", p99)]
-    {
-        figures::count(name, figure.round());
-    }
-    figures::count("mirror_peak_mib", peak_mib);
-    let slack = if has_targets { 1.0 } else { 5.0 };
-    assert!(rate * slack >= 25_000.0 && p99 <= 100.0 * slack && peak_mib <= 200);
+    figures::count("records", records);
+    figures::count("plain_copy_per_s", plain.round());
+    Aim::AtLeast(25_000.0).report("mirrored records a second", rate);
+    Aim::AtMost(100.0).report("p99 delay of the mirror, ms", p99);
+    Aim::AtMost(200.0).report("peak memory of the mirror, MiB", peak_mib as f64);
 }
 
 fn number(server: &Postgres, select: &str) -> f64 {

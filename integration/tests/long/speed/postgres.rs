@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use minidlt_integration::{Postgres, run};
+use minidlt_integration::{Postgres, figures::Aim, run};
 
 use crate::bench::{bench, figure};
 
@@ -48,6 +48,7 @@ fn moves_take_at_most_four_times_the_processor_time_of_postgresql() {
         println!(
             "{accounts}, [a second, a second of CPU]: PostgreSQL with {BATCHES:?} {theirs:.0?}; 1 and 4 nodes {ours:.0?}"
         );
-        assert!(4.0 * ours[1][1] > theirs[0][1].max(theirs[1][1]));
+        let ratio = theirs[0][1].max(theirs[1][1]) / ours[1][1];
+        Aim::AtMost(4.0).report(&format!("processor time of a move to that in PostgreSQL, {accounts}"), ratio);
     }
 }

@@ -8,17 +8,16 @@ use std::{
 };
 
 use minidlt_integration::{
-    Author, Client, Cluster, Mode, PATIENCE, PrivateAuthor, Random, commands::expect, figures, until,
+    Author, Client, Cluster, Mode, PATIENCE, PrivateAuthor, Random,
+    commands::expect,
+    figures::{self, Aim, report_time},
+    until,
 };
 use serde_json::{Value, json};
 
 /// The number of distinct values in the indexed field.
 const ACCOUNTS: usize = 100;
-
-/// By what factor a figure may miss its target.
-fn tolerance() -> u32 {
-    if figures::knob("TEST_SPEED_TARGETS", 0) == 1 { 1 } else { 4 }
-}
+const MEMORY_MIB: Aim = Aim::AtMost(500.0);
 
 fn start(nodes: usize, holders: &[&str]) -> Cluster {
     let mut cluster = Cluster::init(nodes, Mode::Bft);
@@ -52,14 +51,13 @@ fn private_rows_load_at_two_fifths_of_the_public_rate() {
     let private = load(&start(4, &["/seller", "/buyer"]), 0..50_000);
     figures::time("load_private", private);
     let ratio = public.div_duration_f64(private);
-    figures::count("private_rate_percent", (100.0 * ratio).round());
-    assert!(ratio * f64::from(tolerance()) >= 0.4, "{private:?} against {public:?}");
+    Aim::AtLeast(0.4).report("rate of private rows to that of public ones", ratio);
 }
 
 #[test]
 fn many_private_records_are_found_quickly_in_bounded_memory() {
     const SHEET: usize = 100_000;
-    let records = figures::knob("TEST_PRIVATE_RECORDS", if tolerance() == 1 { 1_000_000 } else { 20_000 }) as usize;
+    let records = figures::knob("TEST_PRIVATE_RECORDS", figures::size(20_000, 1_000_000) as u64) as usize;
     let cluster = start(1, &["/seller"]);
     for first in (0..records).step_by(SHEET) {
         figures::time("private_sheet", load(&cluster, first..records.min(first + SHEET)));
@@ -88,9 +86,9 @@ fn many_private_records_are_found_quickly_in_bounded_memory() {
     let page = measure("page", "?limit=100&where=account:eq:A-", ACCOUNTS, (records / ACCOUNTS).min(100));
     let memory = cluster.peak_memory(0);
     figures::count("private_records", records);
-    figures::count("private_peak_mib", memory);
-    let limit = |millis| Duration::from_millis(millis) * tolerance();
-    assert!(lookup < limit(10) && page < limit(100) && memory <= 500, "{lookup:?}, {page:?}, {memory} MiB");
+    report_time("p95 of a private lookup", lookup, Duration::from_millis(10));
+    report_time("p95 of a private page", page, Duration::from_millis(100));
+    MEMORY_MIB.report("peak memory with private records, MiB", memory as f64);
 }
 
 /// Four nodes with the private types `note` and `payment`, which have the same holders. Only `payment` moves a book.
@@ -138,8 +136,7 @@ fn private_moves_keep_three_fifths_of_the_private_rate() {
         began.elapsed()
     });
     let ratio = notes.div_duration_f64(payments);
-    figures::count("private_moves_rate_percent", (100.0 * ratio).round());
-    assert!(ratio * f64::from(tolerance()) >= 0.6, "{payments:?} against {notes:?}");
+    Aim::AtLeast(0.6).report("rate of private moves to that of private rows", ratio);
 }
 
 #[test]
@@ -173,7 +170,7 @@ fn decision_arrives_within_three_latencies_of_a_private_record() {
         figures::count(&format!("latency_{of}_median_us"), times[times.len() / 2].as_micros());
         times[times.len() / 2]
     });
-    assert!(decided <= 3 * note * tolerance(), "{decided:?} against {note:?}");
+    Aim::AtMost(3.0).report("latency of a decision to that of a private record", decided.div_duration_f64(note));
 }
 
 /// Waits without the usual limit of time, which is too short for these sizes.
@@ -187,7 +184,7 @@ fn time_until_ready(cluster: &mut Cluster, node: usize) -> Duration {
     began.elapsed()
 }
 
-/// The aim is a rate of at least 100%. The time includes the blocks and the index.
+/// The time includes the blocks and the index.
 #[test]
 fn wiped_node_fetches_its_private_records() {
     let mut cluster = start(4, &["/seller", "/buyer"]);
@@ -205,11 +202,10 @@ fn wiped_node_fetches_its_private_records() {
     expect(&cluster, "admin", "private missing", 0, &["lacks nothing"]);
     figures::time("recovery_load", loaded);
     figures::time("recovery_fetch", fetched);
-    figures::count("recovery_rate_percent", (100.0 * loaded.div_duration_f64(fetched)).round());
+    Aim::AtLeast(1.0).report("rate of fetching private records to that of loading", loaded.div_duration_f64(fetched));
     figures::count("recovery_peak_mib", cluster.peak_memory(0));
 }
 
-/// The aim is 10 s and 500 MiB.
 #[test]
 fn node_with_a_million_private_records_restarts() {
     let mut cluster = start(1, &["/seller"]);
@@ -217,7 +213,8 @@ fn node_with_a_million_private_records_restarts() {
         load(&cluster, sheet * 100_000..(sheet + 1) * 100_000);
     }
     cluster.kill_node(0);
-    figures::time("private_restart", time_until_ready(&mut cluster, 0));
+    let took = time_until_ready(&mut cluster, 0);
+    report_time("restart with a million private records", took, Duration::from_secs(10));
     expect(&cluster, "trader", "record show invoice INV-999999", 0, &["999999.50"]);
-    figures::count("private_restart_peak_mib", cluster.peak_memory(0));
+    MEMORY_MIB.report("peak memory after a restart with private records, MiB", cluster.peak_memory(0) as f64);
 }

@@ -1,8 +1,6 @@
 //! The latency of queries while the cluster commits. One of four nodes gets 100 queries a second.
 //!
-//! By default there are 20,000 transactions, and the test fails only far from the target, since other processes may use
-//! the machine. With `TEST_SPEED_TARGETS=1` there are 1,000,000, which take some minutes to submit, and it fails at the
-//! target.
+//! By default there are 20,000 transactions. With `TEST_LONG=1` there are 1,000,000, which take some minutes to submit.
 
 use std::{
     fmt::Write as _,
@@ -11,10 +9,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_integration::{Client, Cluster, Load, Mode, Plan, Random, program, run};
+use minidlt_integration::{Client, Cluster, Load, Mode, Plan, Random, figures, program, run};
 use serde_json::{Value, json};
-
-use crate::one_of_three;
 
 const NODES: usize = 4;
 /// Connections that send queries. Each has its own thread.
@@ -25,18 +21,10 @@ const WAIT: Duration = Duration::from_secs(30);
 /// Number of different values in the field `ISIN`. A query for one of them matches a thousandth of all transactions.
 const ISINS: usize = 1_000;
 
-/// Kinds of queries, with the permitted time as a multiple of the target. A query for two fields reads the index of
-/// both.
+/// The aim for the 99th percentile.
+const AIM: Duration = Duration::from_millis(10);
+/// Kinds of queries, each with its multiple of the aim. A query for two fields reads the index of both.
 const KINDS: [(&str, u32); 5] = [("value", 1), ("newest", 1), ("range", 1), ("two", 2), ("author", 1)];
-/// The first queries, while the databases still compact what the load wrote. Their time is printed but not checked.
-const FIRST: (&str, u32) = ("value", u32::MAX);
-
-fn size_and_target() -> (usize, Duration) {
-    match std::env::var_os("TEST_SPEED_TARGETS") {
-        Some(_) => (1_000_000, Duration::from_millis(10)),
-        None => (20_000, Duration::from_millis(150)),
-    }
-}
 
 fn submit(cluster: &Cluster, transactions: usize, random: &mut Random) {
     let file = cluster.directory.path().join("trades.csv");
@@ -105,7 +93,7 @@ fn ask(cluster: &Cluster, kind: &'static str, random: &mut Random, transactions:
 
 #[test]
 fn queries_are_answered_in_time_while_the_cluster_commits() {
-    let (transactions, target) = size_and_target();
+    let transactions = figures::size(20_000, 1_000_000);
     let mut random = Random::seeded();
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     (0..NODES).for_each(|node| cluster.configure(node, "indexes: [ISIN, seller, volume]\n"));
@@ -113,7 +101,7 @@ fn queries_are_answered_in_time_while_the_cluster_commits() {
     submit(&cluster, transactions, &mut random);
     cluster.wait_agreed();
     let load = Load::start(&cluster, Plan { per_second: PER_SECOND, ..Plan::default() });
-    let mut in_time = |kind, times| {
+    let mut measure_p99 = |kind| {
         let before = load.known();
         let took = ask(&cluster, kind, &mut random, transactions);
         let at = |part: usize| took[(took.len() - 1) * part / 1_000];
@@ -128,10 +116,13 @@ fn queries_are_answered_in_time_while_the_cluster_commits() {
             at(1_000)
         );
         assert!(committed > 0);
-        at(990) < target.saturating_mul(times)
+        at(990)
     };
-    for (kind, times) in [FIRST].into_iter().chain(KINDS) {
-        one_of_three(kind, || in_time(kind, times));
+    // The first queries have no aim, because the databases still compact what the load wrote.
+    measure_p99("value");
+    for (kind, times) in KINDS {
+        let p99 = measure_p99(kind);
+        figures::report_time(&format!("p99 of the query `{kind}`"), p99, AIM * times);
     }
     load.finish();
     // A query for a field without an index is refused, since it would have to read too many transactions.

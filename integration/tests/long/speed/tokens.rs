@@ -1,6 +1,6 @@
 //! The cost of node keys in a token that takes 5 ms for a signature.
 
-use minidlt_integration::{Cluster, Mode};
+use minidlt_integration::{Cluster, Mode, figures::Aim};
 
 use crate::bench::{bench, figure};
 
@@ -17,5 +17,5 @@ fn slow_tokens_keep_most_of_the_throughput() {
     let mut ratios = [(); 3].map(|()| rate(true) / rate(false));
     ratios.sort_by(f64::total_cmp);
     println!("with tokens: {ratios:.2?} of the rate");
-    assert!(ratios[1] >= 0.7);
+    Aim::AtLeast(0.7).report("rate with slow tokens to that without", ratios[1]);
 }

@@ -1,12 +1,16 @@
-//! A registry of certificates, and the example `clearing` as its page shows it.
+//! A registry of certificates, and the example `clearing` as the manual shows it.
 
-use std::fs;
+use std::{fs, process::Command};
 
-use minidlt_integration::{Cluster, Mode, commands::expect, free_base_port};
+use minidlt_integration::{Cluster, Mode, commands::expect, free_base_port, root, run};
 
-use crate::manual::{PidFile, marked, type_at};
+use crate::{
+    manual::{PidFile, blocks, marked, type_at},
+    websocket::python,
+};
 
 const CLEARING: &str = "<!-- run by integration/tests/manual.rs: clearing -->";
+const PAYMENT: &str = "<!-- run by integration/tests/balances/pilots.rs: payment -->";
 
 /// A script is faster than a person, so each command waits until all nodes have the blocks of the last one.
 const IN_STEP: &str = r#"
@@ -49,6 +53,32 @@ fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
     for part in expected {
         assert!(printed.contains(part), "expected {part:?} in {printed}");
     }
+}
+
+#[test]
+fn tour_leaves_a_shortfall_that_the_python_example_settles_once() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("accounts/node{node}/node.pid"))));
+    let detach = format!("--detach --base-port {}", free_base_port(4));
+    let tour = marked("node/docs/use/tour.md", PAYMENT, &[]).replace("--detach", &detach);
+    let printed = type_at(directory.path(), &(IN_STEP.replace("../users", "accounts/users") + &tour));
+    let expected = [
+        "only the accounts of Cedar are listed",
+        "Cedar    EUR     300.00",
+        "charge A-3@Alder: Cedar has 180 of EUR available in book 'clearing', and needs 500; ",
+        "\n1 record settled\n",
+        "\nA-3 must wait\n",
+        "ok: Cedar had 180 of EUR",
+    ];
+    for part in expected {
+        assert!(printed.contains(part), "expected {part:?} in {printed}");
+    }
+
+    let mut program = Command::new(python());
+    program.current_dir(directory.path()).env("PYTHONPATH", root().join("node/clients/python/src"));
+    program.arg("-c").arg(blocks("node/docs/build/clients.md", PAYMENT, "python\n"));
+    assert_eq!(run(&mut program), "A-3@Alder shortfall\n1 settled\nbalance -320 available 680\n");
+    assert_eq!(run(&mut program), "0 settled\nbalance -320 available 680\n");
 }
 
 const REGISTRY: &str = "

@@ -508,7 +508,8 @@ long_workbooks() {
 }
 
 long_speed() {
-    tests --test network -- fairness:: --nocapture --test-threads 1
+    tests --test network -- fairness:: cuts:: --nocapture --test-threads 1
+    tests --test everyday -- contract_settles_each_ endorsement_of_a_burst_ hostile_peers:: --nocapture --test-threads 1
     TEST_LONG=1 tests --test speed -- --nocapture --test-threads 1
 }
 

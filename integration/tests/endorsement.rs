@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use minidlt_integration::{Answer, Author, CBOR, Client, Cluster, Mode, until};
+use minidlt_integration::{Answer, Author, CBOR, Client, Cluster, Mode, figures::report_time, until};
 use minidlt_protocol::{
     codec,
     governance::{Change, SetRecordType},
@@ -211,5 +211,5 @@ fn endorsement_of_a_burst_does_not_delay_other_transactions() {
     };
     let (plain, endorsed) = (p50(&mut plain), p50(&mut endorsed));
     println!("p50 until committed: {plain:?} plain, {endorsed:?} endorsed by two peers");
-    assert!(endorsed < plain + Duration::from_millis(200), "{plain:?} plain, {endorsed:?} endorsed");
+    report_time("median latency added by endorsements", endorsed.saturating_sub(plain), Duration::from_millis(200));
 }

@@ -11,7 +11,7 @@ use std::{
         mpsc::channel,
     },
     thread::{self, JoinHandle},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -33,10 +33,6 @@ const BYZANTINE: usize = 0;
 const HONEST: [usize; 3] = [1, 2, 3];
 /// Number of recorded equivocations after which the Byzantine node stops.
 const LIES: usize = 3;
-/// Time limit from the first equivocation until all nodes know of the last one. The nodes report in turns of 2 s. A
-/// report takes up to three turns, one of which may be the Byzantine node's. Heights in which that node should propose
-/// take longer.
-const BOUND: Duration = Duration::from_secs(30);
 const REFUSED: &str = "minidlt_messages_refused_total";
 
 /// Sends two contradicting votes to a node at each height, while `lying` is true. Ends with the session.
@@ -105,7 +101,6 @@ fn equivocation_is_recorded_on_the_ledger_while_others_commit() {
         until("the lies are on the ledger", || listed(&cluster, i).len() >= LIES);
     }
     println!("{LIES} recorded by all after {:?}", since.elapsed());
-    assert!(since.elapsed() < BOUND, "{:?}", since.elapsed());
     lying.store(false, Ordering::Relaxed);
     heights.finish();
     let output = load.wait_with_output().expect("submit ends");

@@ -22,6 +22,7 @@ use minidlt_protocol::{
     private::PrivateContent,
     transaction::{Content, Operation, Readable},
 };
+use nix::time::ClockId;
 use serde_json::json;
 
 #[global_allocator]
@@ -32,7 +33,7 @@ const MUTATIONS: usize = 1_000;
 /// Limits of the corpus. It stays small, since every run reads it, and people do, too.
 const MOST_FILES: usize = 300;
 const MOST_BYTES: usize = 1 << 20;
-/// Time limit for one input.
+/// Most processor time for one input.
 const LIMIT: Duration = Duration::from_secs(5);
 
 fn folder(kind: &str, target: &Target) -> PathBuf {
@@ -47,9 +48,14 @@ fn corpus(target: &Target) -> Vec<Vec<u8>> {
     paths.iter().map(|path| fs::read(path).expect("a kept input")).collect()
 }
 
+/// The processor time of this thread. Unlike elapsed time, it does not grow while other processes run.
+fn cpu_time() -> Duration {
+    ClockId::CLOCK_THREAD_CPUTIME_ID.now().expect("a thread has a clock").into()
+}
+
 /// Runs a target. An input that makes it panic is saved in the directory for a fuzzer's findings.
 fn run(target: &Target, bytes: &[u8], what: &str) {
-    let since = Instant::now();
+    let before = cpu_time();
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| (target.run)(bytes))) {
         let folder = folder("artifacts", target);
         let path = folder.join("failed");
@@ -57,7 +63,8 @@ fn run(target: &Target, bytes: &[u8], what: &str) {
         println!("{}: {what} failed; the input is in {}", target.name, path.display());
         resume_unwind(panic);
     }
-    assert!(since.elapsed() < LIMIT, "{}: {what} took {:?}", target.name, since.elapsed());
+    let used = cpu_time() - before;
+    assert!(used < LIMIT, "{}: {what} took {used:?}", target.name);
 }
 
 #[test]

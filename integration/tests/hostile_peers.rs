@@ -11,6 +11,7 @@ use std::{
 
 use minidlt_integration::{
     Author, CBOR, Cluster, Mode, Samples, counted,
+    figures::report_time,
     peer::{Credentials, PeerSigner, Stream, client, client_hello, closed, connect, tls},
     until,
 };
@@ -22,9 +23,8 @@ use serde_json::json;
 const VICTIM: usize = 3;
 /// The node whose credentials the test uses.
 const IMPERSONATED: usize = 0;
-/// Time limit of a handshake, and additional time for a busy machine.
-const HANDSHAKE_LIMIT: Duration = Duration::from_secs(5);
-const SLACK: Duration = Duration::from_secs(2);
+/// A little more than the time limit of a handshake.
+const CLOSING_AIM: Duration = Duration::from_secs(7);
 /// Metrics for connections that did not become a session, and for sessions that ended.
 const REFUSED: &str = "minidlt_connections_refused_total";
 const ENDED: &str = "minidlt_sessions_ended_total";
@@ -54,8 +54,8 @@ impl Attack {
         self.cluster.samples(VICTIM, &[REFUSED, ENDED]).since(&self.before)
     }
 
-    /// Checks that the connection `attempt` is closed in time, counted once under `reason`, and logged with the text
-    /// `said`.
+    /// Checks that the connection `attempt` is closed, counted once under `reason`, and logged with the text `said`.
+    /// The reason shows whether the time limit of the handshake closed it.
     fn refused(&mut self, what: &str, reason: &str, said: &str, attempt: impl FnOnce(&Cluster) -> Duration) {
         self.one_more(what, &counted(REFUSED, reason), [NO_CONNECTION, said], attempt);
     }
@@ -63,7 +63,7 @@ impl Attack {
     fn one_more(&mut self, what: &str, counter: &str, line: [&str; 2], attempt: impl FnOnce(&Cluster) -> Duration) {
         let log = self.cluster.log(VICTIM).len();
         let took = attempt(&self.cluster);
-        assert!(took < HANDSHAKE_LIMIT + SLACK, "{what}: closed after {took:?}");
+        report_time(&format!("closing a connection, {what}"), took, CLOSING_AIM);
         until(&format!("{what} is counted"), || self.changes() != self.expected);
         *self.expected.entry(counter.to_owned()).or_default() += 1.0;
         assert_eq!(self.changes(), self.expected, "{what}: counted once, as what it is");

@@ -2,7 +2,7 @@
 
 use std::{
     sync::{Arc, Mutex},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use actix::{Actor, Addr, Context, Handler};
@@ -489,14 +489,17 @@ async fn submitted_transaction_is_gossiped_again_while_it_waits() {
 async fn first_validator_to_connect_gets_what_was_submitted_before() {
     let mut world = World::start(None);
     let now = world.now();
-    let [early, late] = [(); 2].map(|()| world.network.transaction(&now));
-    let began = Instant::now();
+    let [early, marker, late] = [(); 3].map(|()| world.network.transaction(&now));
     world.submit(&early).await.unwrap();
     assert_eq!(world.sent().await, Output::Gossip(vec![early.leaf]));
     let connect = |node| PeerChanged { peer: identity(node), connected: true };
+    // This changes nothing, but lets the Mempool take the Signer's answer. Until then it holds gossip back.
+    world.mempool.send(PeerChanged { peer: identity(1), connected: false }).await.unwrap();
     world.mempool.send(connect(1)).await.unwrap();
+    // If the Mempool waited until all gossip is repeated, the marker would come first.
+    world.submit(&marker).await.unwrap();
     assert_eq!(world.sent().await, Output::Gossip(vec![early.leaf]));
-    assert!(began.elapsed() < Duration::from_secs(3), "it waited until all gossip is repeated");
+    assert_eq!(world.sent().await, Output::Gossip(vec![marker.leaf]));
     world.mempool.send(connect(2)).await.unwrap();
     world.submit(&late).await.unwrap();
     assert_eq!(world.sent().await, Output::Gossip(vec![late.leaf]), "another one is no reason to gossip again");

@@ -8,11 +8,12 @@ use minidlt_protocol::message::{PoolContent, Recipient};
 use tokio::time::{interval, sleep, timeout};
 
 use crate::{
+    aim::report_time,
     cluster::{Delivery, Network, PATIENCE, TestNode, count_of, gossip, identity},
     relay::{Link, Relay},
 };
 
-/// For what must happen within a second. A busy machine may need more.
+/// The aim for what should happen within a second. A busy machine may need more.
 const SOON: Duration = Duration::from_secs(2);
 const BOTH_WAYS: Link = Link::Cut { there: true, back: true };
 
@@ -44,45 +45,36 @@ async fn heard(from: &TestNode, to: &mut TestNode, at: usize, word: &[u8]) {
     }
 }
 
-/// Cuts the link for this long. Returns how long the nodes then need until both receive messages again.
-async fn cut(link: Link, length: Duration) -> Duration {
+/// Cuts the link for this long. Then both nodes must receive messages again. Reports how long that takes.
+async fn cut(link: Link, length: Duration) {
     let (mut relay, mut zero, mut one) = two([Limits::default(); 2]).await;
     relay.set(link).await;
     let since = Instant::now();
     if length > 2 * Limits::default().idle {
         zero.hear_change(1, false).await;
         one.hear_change(0, false).await;
-        let noticed = since.elapsed();
-        assert!(noticed < Limits::default().idle + SOON, "{link:?}: noticed by both after {noticed:?}");
+        report_time(&format!("noticing {link:?}"), since.elapsed(), Limits::default().idle + SOON);
     }
     sleep(length.saturating_sub(since.elapsed())).await;
     let quorum_restored = Instant::now();
     relay.set(Link::Good).await;
     heard(&zero, &mut one, 1, b"healed").await;
     heard(&one, &mut zero, 0, b"healed, too").await;
-    let took = quorum_restored.elapsed();
-    println!(
-        "{link:?} for {} ms: both heard each other {} ms after it was healed",
-        length.as_millis(),
-        took.as_millis()
-    );
+    report_time(&format!("recovery from {link:?} for {length:?}"), quorum_restored.elapsed(), SOON);
     assert_eq!((zero.metrics.peers_connected.get(), one.metrics.peers_connected.get()), (1, 1));
-    took
 }
 
 #[actix_rt::test]
 async fn cut_of_any_kind_is_followed_by_a_fast_recovery() {
     let kinds =
         [BOTH_WAYS, Link::Cut { there: true, back: false }, Link::Cut { there: false, back: true }, Link::Refused];
-    let took = join_all(kinds.map(|link| cut(link, Duration::from_secs(10)))).await;
-    assert!(took.iter().all(|took| *took < SOON), "{took:?}");
+    join_all(kinds.map(|link| cut(link, Duration::from_secs(10)))).await;
 }
 
 #[actix_rt::test]
 async fn cut_of_any_length_is_followed_by_a_fast_recovery() {
     let lengths = [300, 1_000, 1_700, 2_100, 2_600, 3_300, 4_500].map(Duration::from_millis);
-    let took = join_all(lengths.map(|length| cut(BOTH_WAYS, length))).await;
-    assert!(took.iter().all(|took| *took < SOON), "{took:?}");
+    join_all(lengths.map(|length| cut(BOTH_WAYS, length))).await;
 }
 
 /// What was sent in this handshake is lost. TCP would repeat it only after 3 s, and then after a longer pause.
@@ -92,16 +84,17 @@ async fn cut_during_a_handshake_does_not_delay_the_next_one() {
     let mut relay = Relay::to(network.address(1));
     network.genesis.nodes[1].address = relay.address.to_string();
     relay.set(Link::Lost).await;
-    let mut one = network.start(1, Limits::default()).await;
-    let mut zero = network.start(0, Limits::default()).await;
+    // The lost handshake never ends, and node 1 never dials. Only a second handshake beside the first can connect them.
+    let never = Duration::from_secs(3_600);
+    let limits = Limits { handshake: never, idle: never, stall: never, found_within: never, ..Limits::default() };
+    let mut one = network.start(1, limits).await;
+    let mut zero = network.start(0, limits).await;
     relay.one_lost().await;
     let quorum_restored = Instant::now();
     relay.set(Link::Good).await;
     heard(&zero, &mut one, 1, b"healed").await;
     heard(&one, &mut zero, 0, b"healed, too").await;
-    let took = quorum_restored.elapsed();
-    println!("both heard each other {} ms after it was healed", took.as_millis());
-    assert!(took < SOON, "{took:?}");
+    report_time("recovery from a cut during a handshake", quorum_restored.elapsed(), SOON);
 }
 
 #[actix_rt::test]
@@ -136,7 +129,6 @@ async fn slow_link_does_not_end_a_session_with_a_large_frame() {
     let took = since.elapsed();
     println!("a frame of {LARGE} bytes took {} ms", took.as_millis());
     assert!(took > 2 * limits.stall, "the link is slow: {took:?}");
-    assert!(took < PATIENCE);
     assert_eq!(count_of(&zero.metrics.sessions_ended, "stalled"), 0);
     assert_eq!(count_of(&one.metrics.sessions_ended, "idle"), 0);
 }

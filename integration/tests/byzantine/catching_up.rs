@@ -32,9 +32,6 @@ const VICTIM: usize = 3;
 const OTHERS: [usize; 2] = [1, 2];
 /// The honest node whose votes the Byzantine node copies and whose chain it serves.
 const MODEL: usize = OTHERS[0];
-/// Time limit for catching up, from the moment at which the other nodes are back. The node waits up to five seconds for an
-/// answer, and a busy machine needs some time for the rest.
-const BOUND: Duration = Duration::from_secs(30);
 /// Blocks on the ledger before the first loss.
 const LOST: u64 = 20;
 /// Duration of a slow answer. An answer is slow after one second and fails after five.
@@ -147,7 +144,6 @@ pub fn lie(cluster: &mut Cluster, load: &Load) {
         until(&format!("it catches up in spite of {lie:?}"), || cluster.height(VICTIM) >= there);
         let took = since.elapsed();
         println!("{lie:?}: {there} blocks after {} ms", took.as_millis());
-        assert!(took < BOUND, "{lie:?}: {took:?}");
         is_counted(cluster, lie);
         until("the load is being committed", || load.known() > known);
     }

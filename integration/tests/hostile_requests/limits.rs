@@ -5,7 +5,6 @@
 use std::{
     collections::BTreeSet,
     fs,
-    ops::RangeInclusive,
     panic::{AssertUnwindSafe, catch_unwind},
     thread,
     time::{Duration, Instant},
@@ -255,14 +254,15 @@ fn preparation(lifetime_s: u64) -> String {
 /// Sends `trickle` ten times a second, until the node ends the connection. A busy machine may take longer for it.
 fn ends_after(seconds: u64, mut wire: Wire, trickle: &[u8]) {
     let began = Instant::now();
-    let allowed: RangeInclusive<Duration> = Duration::from_secs(seconds) / 2..=Duration::from_secs(2 * seconds + 8);
+    // A short limit must not be mistaken for that of a body, which ends the connection after 30 s.
+    let timeout = Duration::from_secs((2 * seconds + 8).max(25));
     // The first look may come before the node has accepted it.
     while began.elapsed() < Duration::from_millis(500) || wire.is_held() {
-        assert!(began.elapsed() <= *allowed.end(), "still open, after more than twice {seconds} s");
+        assert!(began.elapsed() <= timeout, "still open, after more than twice {seconds} s");
         wire.send(trickle);
         thread::sleep(Duration::from_millis(100));
     }
-    assert!(allowed.contains(&began.elapsed()), "closed after {:?}, not {seconds} s", began.elapsed());
+    assert!(began.elapsed() >= Duration::from_secs(seconds) / 2, "closed after {:?}, not {seconds} s", began.elapsed());
 }
 
 fn blocking_threads(site: &mut Site) {

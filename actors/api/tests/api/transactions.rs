@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use awc::http::Method;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_api::limits::Limits;
 use minidlt_protocol::{
     codec,
     limits::MAX_BULK_TRANSACTION_BYTES,
@@ -139,7 +140,7 @@ async fn a_digest_that_was_hashed_again_is_named_as_that() {
 
 #[actix_web::test]
 async fn waiting_ends_with_the_commit_or_with_its_time() {
-    let node = Node::start();
+    let node = Node::with(Limits { max_wait: Duration::from_secs(3_600), ..Limits::default() });
     let signed = node.network.signed(TRADER, 1);
     let bytes = codec::encode(&signed);
     let began = Instant::now();
@@ -153,10 +154,9 @@ async fn waiting_ends_with_the_commit_or_with_its_time() {
         tokio::time::sleep(Duration::from_millis(100)).await;
         node.chain.commit(vec![(&signed).into()]);
     };
-    let began = Instant::now();
-    let (answer, ()) = tokio::join!(submit(&node, "?wait=committed&timeout=15s", CBOR, bytes), commits);
+    // The client gives up long before this timeout.
+    let (answer, ()) = tokio::join!(submit(&node, "?wait=committed&timeout=3600s", CBOR, bytes), commits);
     assert_eq!((answer.status.as_u16(), &answer.json()["height"]), (200, &json!(2)));
-    assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
 }
 
 #[actix_web::test]

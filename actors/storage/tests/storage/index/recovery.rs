@@ -107,9 +107,8 @@ async fn index_of_old_blocks_is_shown_as_being_made() {
         progress.is_being_made
     };
     assert!(is_being_made());
-    let began = Instant::now();
-    assert_eq!(index.reach(None, LATE).await, Height::new(300));
-    assert!(began.elapsed() < LATE);
+    let reached = tokio::time::timeout(LATE, index.reach(None, 60 * LATE)).await;
+    assert_eq!(reached.expect("the query does not wait"), Height::new(300));
     finish(&mut follower, &world.reader);
     assert!(!is_being_made());
     drop((index, follower));
@@ -123,16 +122,22 @@ async fn index_does_not_pause_while_a_query_waits() {
     let mut world = World::new();
     let (index, follower) = world.open(&["a"]);
     let following = follower.start().unwrap();
-    let mut waited = Duration::ZERO;
-    for height in 1..=50 {
+    // An index that paused could not be prompt several times in a row. A busy machine only needs more blocks.
+    const HALF_A_PAUSE: Duration = Duration::from_millis(50);
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let mut prompt_in_a_row = 0;
+    for height in 1.. {
         world.commit(vec![]);
         let began = Instant::now();
         assert_eq!(index.reach(None, Duration::from_secs(60)).await, Height::new(height));
-        waited += began.elapsed();
+        prompt_in_a_row = if began.elapsed() < HALF_A_PAUSE { prompt_in_a_row + 1 } else { 0 };
         assert_eq!(index.progress().height, Height::new(height));
+        if height >= 50 && prompt_in_a_row >= 10 {
+            break;
+        }
+        assert!(Instant::now() < deadline, "the index pauses while a query waits");
     }
     following.end();
-    assert!(waited < Duration::from_secs(3), "fifty rests take 5 s: {waited:?}");
 }
 
 #[test]

@@ -42,7 +42,11 @@ mod tests {
     #[test]
     fn clock_difference_is_read_from_an_http_date() {
         let date = |ahead: u64| HttpDate::from(SystemTime::now() - Duration::from_secs(ahead)).to_string();
-        assert!((3_600..3_603).contains(&seconds_ahead(&date(3_600)).unwrap()));
+        let second = || (now().millis() / 1_000).cast_signed();
+        let began = second();
+        let ahead = seconds_ahead(&date(3_600)).unwrap();
+        let passed = second() - began;
+        assert!((3_600..=3_600 + passed).contains(&ahead), "{ahead}");
         assert_eq!(seconds_ahead("yesterday"), None);
     }
 

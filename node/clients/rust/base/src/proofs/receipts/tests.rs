@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, net::TcpListener};
 
+use actix_rt::time::timeout;
 use actix_web::{
     App, HttpResponse, HttpServer,
     web::{self, Data},
@@ -74,17 +75,18 @@ fn receipts_are_fetched_from_any_node_that_has_them() {
     let bad = receipts.iter().map(|receipt| (receipt.id.to_string(), forged(receipt).to_text())).collect();
     let ids = receipts.each_ref().map(|receipt| receipt.id);
     let directory = tempfile::tempdir().unwrap();
-    let (path, patience, began) = (directory.path(), Duration::from_secs(60), Instant::now());
+    let path = directory.path();
+    let patience = Duration::from_secs(3_600);
     let (three, two) = actix_rt::System::new().block_on(async {
         let bad = start(bad);
         let nodes = [dead(), bad.clone(), start(good)];
-        let three = fetch_all(&nodes, &ids, &genesis, path, patience, &mut ()).await.unwrap();
+        let fetching = async { fetch_all(&nodes, &ids, &genesis, path, patience, &mut ()).await.unwrap() };
+        let three = timeout(Duration::from_secs(60), fetching).await.expect("nobody waits for a node that is dead");
         let two = fetch_all(&[bad, dead()], &ids, &genesis, path, Duration::ZERO, &mut ()).await.unwrap();
         (three, two)
     });
     assert_eq!(three, ReceiptCounts { good: 3, bad: 0, missing: 0 }, "a good one makes up for a bad one");
     assert_eq!(two, ReceiptCounts { good: 0, bad: 3, missing: 0 });
-    assert!(began.elapsed() < patience, "nobody waits for a node that is dead");
 }
 
 #[test]

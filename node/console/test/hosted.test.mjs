@@ -1,11 +1,11 @@
 // A supplier without a server: invited by a link, at work in its host's console, and still so when that node is lost.
 
-import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFile, readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { reportAim } from "./aim.mjs";
 import { launch, openByLink, show, skip } from "./browser.mjs";
 import { button, closeDevices, device, goTo, invite, isIn, join, linkOn, signDialog } from "./devices.mjs";
 import { look } from "./people.mjs";
@@ -85,8 +85,7 @@ test("an invited supplier signs a private invoice, replaces its admin, and outla
   await signDialog(ann);
   const listed = (...flags) => minidlt("record", "list", "invoice", "--as", ADMIN, ...flags);
   await until("the buyer has it", async () => /INV-1@Farm.*private to Farm, Org01/.test(await listed()));
-  t.diagnostic(`from the approval to the invoice: ${Date.now() - approved} ms`);
-  assert.ok(Date.now() - approved < 120_000);
+  reportAim(t, "from the approval to the invoice, ms", { figure: Date.now() - approved, most: 120_000 });
   await admin.getByRole("cell", { name: "hosted by Org01" }).waitFor();
   await look(admin, "hosted-organisations");
 

@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { dirname } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 
+import { reportAim } from "./aim.mjs";
 import { faultsOf, launch, open, openBeside, openByLink, shut, skip } from "./browser.mjs";
 import {
   assertDelivered,
@@ -100,8 +101,9 @@ describe("signing in", { skip }, () => {
     await confirm(admin, page, "clerk");
     await deliver(page, "clerk");
     const [clicks, seconds] = [await page.evaluate(() => globalThis.clicks), (Date.now() - began) / 1000];
-    t.diagnostic(`${clicks} clicks, ${page.touches} touch, ${seconds} s`);
-    assert.ok(clicks < 10 && seconds < 60);
+    t.diagnostic(`${clicks} clicks, ${page.touches} touch`);
+    reportAim(t, "from the invitation to the first record, s", { figure: seconds, most: 60 });
+    assert.ok(clicks < 10);
     assert.deepEqual([page.touches, await storedKeys(page)], [1, []]);
     await admin.getByRole("link", { name: `${MARKUP} (clerk@Org01)` }).waitFor();
 

@@ -3,6 +3,7 @@
 
 import { test } from "node:test";
 
+import { reportAim } from "./aim.mjs";
 import { launch, open, shut, skip } from "./browser.mjs";
 
 const { TEST_LARGE_USER: user, TEST_LARGE_TYPE: type } = process.env;
@@ -34,6 +35,5 @@ test(`a large table shows its first rows within ${AIM_MS} ms`, { skip: skip || l
   await shut(page);
   const median = times.toSorted((one, other) => one - other)[ROUNDS >> 1];
   t.diagnostic(`first rows after ${times.join(", ")} ms; the median is ${median}`);
-  const verdict = median <= AIM_MS ? "met" : "missed";
-  t.diagnostic(`AIM ${verdict}: first rows of a large table, ms: ${median} (at most ${AIM_MS})`);
+  reportAim(t, "first rows of a large table, ms", { figure: median, most: AIM_MS });
 });

@@ -109,12 +109,13 @@ class Seeing(unittest.TestCase):
         records = *(private(ident, "Org01") for ident in [*lost, "ee"]), private("ff", "Org02")
         ours = FakeNode(self, Chain(*records, **lost, ee=HERE))
         for nodes in [ours], [FakeNode(self, Chain(*records), "Org02"), ours]:
-            began = time.monotonic()
+            ours.requests.clear()
             found = next(self.open(*nodes, patience=1).blocks(start=7, without_lost=True)).transactions
             self.assertEqual([one.lost for one in found], [True] * 4 + [False] * 2)
             self.assertEqual([one.records for one in found], [[], [], [], [], [RECORD], []])
             # It waited for the first one only.
-            self.assertLess(time.monotonic() - began, 2)
+            paths = [path for _, path, _ in ours.requests]
+            self.assertEqual([paths.count(f"/v1/transactions/{ident}") for ident in ("bb", "cc", "dd")], [1, 1, 1])
 
     def test_records_that_may_still_come_are_not_taken_for_lost(self):
         chain = Chain(private("aa", "Org01"), aa=NOT_HERE)

@@ -6,7 +6,8 @@ import unittest
 import warnings
 from itertools import count
 from queue import Queue
-from threading import Thread
+from ssl import SSLSocket
+from threading import Event, Thread, get_ident
 from unittest.mock import patch
 
 from fake_node import NETWORK, FakeNode, problem, status, user
@@ -80,10 +81,19 @@ class Stream(unittest.TestCase):
             next(self.open(lambda *_: blocks(), patience=0.1).blocks(start=1))
 
     def test_leaving_the_loop_takes_no_time(self):
-        for _ in self.open(lambda *_: blocks(*range(1, 10_000))).blocks(start=1):
-            began = time.monotonic()
-            break
-        self.assertLess(time.monotonic() - began, 1)
+        readers = []
+        receive = SSLSocket.recv
+
+        def note_reader(*arguments):
+            readers.append(get_ident())
+            return receive(*arguments)
+
+        with patch.object(SSLSocket, "recv", note_reader):
+            for _ in self.open(lambda *_: blocks(*range(1, 10_000))).blocks(start=1):
+                self.assertIn(get_ident(), readers)
+                readers.clear()
+                break
+        self.assertNotIn(get_ident(), readers, "it waited for more from the node")
 
     def test_closing_ends_the_stream(self):
         frames, errors = Queue(), []
@@ -160,11 +170,19 @@ class Stream(unittest.TestCase):
                     next(self.open(Node((), 3, peers)).blocks(start=7, previous="a6"))
 
     def test_node_that_is_cut_off_is_left(self):
-        cut_off, well = Node(blocks(5, 6), 6, [None, None]), Node(blocks(7, 8), 8, [None, 8])
+        ended = Event()
+        self.addCleanup(ended.set)
+
+        def frames():
+            yield from blocks(5, 6)
+            ended.wait(30)
+            ended.set()
+
+        cut_off, well = Node(frames(), 6, [None, None]), Node(blocks(7, 8), 8, [None, 8])
         with patch("minidlt._sync.stream._QUIET", QUIET):
-            following, began = self.open(cut_off, well, patience=0.1).blocks(start=5), time.monotonic()
+            following = self.open(cut_off, well, patience=0.1).blocks(start=5)
             self.assertEqual([next(following).height for _ in range(4)], [5, 6, 7, 8])
-            self.assertLess(time.monotonic() - began, 10 * QUIET)
+            self.assertFalse(ended.is_set(), "it stayed until the node ended the stream")
 
     def test_only_node_is_warned_of_once_if_it_is_cut_off(self):
         with patch("minidlt._sync.stream._QUIET", QUIET):

@@ -25,6 +25,21 @@ IDLE = {
     "consensus": {"active": False},
     "mempool": {"transactions": 0},
 }
+# For timers that must not be waited for.
+HOUR = 3600
+
+
+class Silence:
+    """Answers no request. If a client is still waiting after 30 s, the silence ends, and the request is refused."""
+
+    def __init__(self, test):
+        self.ended = Event()
+        test.addCleanup(self.ended.set)
+
+    def __call__(self, *_):
+        self.ended.wait(30)
+        self.ended.set()
+        return problem("bad-request", 400)
 
 
 class Submitting(unittest.TestCase):
@@ -94,33 +109,26 @@ class Submitting(unittest.TestCase):
         with self.assertRaises(Untrusted):
             self.open(false).submit({"number": 1})
 
+    @mock.patch.multiple("minidlt._sync.node", _LEAST=HOUR, _ANSWER=HOUR)
     def test_waiting_ends_in_time(self):
         node = FakeNode(self, lambda _method, _path, body: pending(body))
         submission = self.open(node, patience=60).submit({"number": 1})
-        ended = Event()
-        self.addCleanup(ended.set)
-        node.answer = lambda *_: ended.wait()
-        began = time.monotonic()
+        silence = Silence(self)
+        node.answer = silence
         with self.assertRaises(Unreachable) as raised:
             submission.committed(timeout=0.2)
-        self.assertLess(time.monotonic() - began, 3)
+        self.assertFalse(silence.ended.is_set())
         self.assertEqual(raised.exception.submissions, (submission,))
 
-    def silent(self):
-        """Return a node that takes requests and never answers."""
-        ended = Event()
-        self.addCleanup(ended.set)
-        return FakeNode(self, lambda *_: ended.wait())
-
-    @mock.patch("minidlt._sync.node._LEAST", 1)
+    @mock.patch.multiple("minidlt._sync.node", _LEAST=1, _ANSWER=HOUR)
     def test_silent_node_is_waited_for_with_patience_only(self):
         for private in ({}, {"private_to": ["Org02"]}):
             with self.subTest(private):
-                ledger = self.open(self.silent(), patience=0.1)
-                began = time.monotonic()
+                silence = Silence(self)
+                ledger = self.open(FakeNode(self, silence), patience=0.1)
                 with self.assertRaises(Unreachable) as raised:
                     ledger.submit({"number": 1}, **private)
-                self.assertLess(time.monotonic() - began, 10)
+                self.assertFalse(silence.ended.is_set())
                 self.assertEqual([one.record for one in raised.exception.submissions], [{"number": 1}])
 
     def test_refusal_that_takes_a_while_is_told(self):
@@ -134,9 +142,9 @@ class Submitting(unittest.TestCase):
     @mock.patch("minidlt._sync.node._ANSWER", 1)
     def test_silent_node_does_not_use_up_a_long_patience(self):
         sound = FakeNode(self, lambda _method, _path, body: pending(body))
-        began = time.monotonic()
-        self.open(self.silent(), sound, patience=30).submit({"number": 1})
-        self.assertLess(time.monotonic() - began, 10)
+        silence = Silence(self)
+        self.open(FakeNode(self, silence), sound, patience=600).submit({"number": 1})
+        self.assertFalse(silence.ended.is_set())
 
     def test_expired_transaction_is_looked_up(self):
         node = FakeNode(self, lambda _method, _path, body: pending(body))

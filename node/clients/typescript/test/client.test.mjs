@@ -253,12 +253,14 @@ describe("a transaction", () => {
     ["answers do not end", () => new Promise(silent)],
     ["nodes are busy", busy],
   ]) {
-    test(`is waited for no longer than asked if ${name}`, async () => {
+    test(`is waited for no longer than asked if ${name}`, { timeout: 30_000 }, async (t) => {
       const one = await node((question, times) => (times === 1 ? pending(question) : answer()));
       const submission = await open([one]).submit(record);
-      const begin = performance.now();
+      // Pauses and watchdogs never end now, so only the caller's limit can end a wait.
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      const limit = t.mock.method(AbortSignal, "timeout");
       await assert.rejects(submission.committed({ timeoutMs: 500 }), Unreachable);
-      assert.ok(performance.now() - begin < 1000);
+      assert.deepEqual(limit.mock.calls[0].arguments, [500]);
     });
   }
 

@@ -2,9 +2,22 @@
 
 use serde_json::json;
 
-use super::{POSTGRES, Site};
+use super::{POSTGRES, Site, expect};
 
 const FIRST_LAYOUT: &str = include_str!("../../../node/mirror/src/layout/1.sql");
+/// With private records, as in release 0.4.0.
+const SECOND_LAYOUT: [&str; 7] = [
+    FIRST_LAYOUT,
+    include_str!("../../../node/mirror/src/layout/2-postgres.sql"),
+    include_str!("../../../node/mirror/src/layout/2.sql"),
+    include_str!("../../../node/mirror/src/layout/balances.sql"),
+    include_str!("../../../node/mirror/src/layout/private.sql"),
+    include_str!("../../../node/mirror/src/layout/private-2.sql"),
+    include_str!("../../../node/mirror/src/layout/private-books.sql"),
+];
+/// What a subscriber must have.
+const PUBLISHED_COLUMNS: &str = "select tablename, attnames from pg_publication_tables order by 1";
+const GAP: &str = "insert into ledger_private_gaps values ('lost', 1, null, 'cash', false)";
 /// PostgreSQL would refuse to update these tables, or to delete from them.
 const WITHOUT_IDENTITY: &str = "select tablename from pg_publication_tables join pg_class c on c.relname = tablename \
     where relreplident <> 'f' and not exists (select 1 from pg_index where indrelid = c.oid and indisprimary)";
@@ -20,4 +33,39 @@ fn published_database_gets_a_new_mirror_and_migrates_an_old_one() {
         assert_eq!(site.query(POSTGRES, "select amount from fee"), "27");
         assert_eq!(site.query(POSTGRES, WITHOUT_IDENTITY), "");
     }
+}
+
+/// A private mirror that was published before its upgrade, and lacks an extract of the book `cash`.
+fn upgraded_with_gap() -> Site {
+    let site = Site::start(json!({}));
+    site.server.query(&SECOND_LAYOUT.concat());
+    site.server.administer_in("ledger", "create publication warehouse for all tables");
+    let published = site.server.query(PUBLISHED_COLUMNS);
+    site.mirror(POSTGRES, "--once --private", 0, "has all blocks");
+    assert_eq!(site.server.query(PUBLISHED_COLUMNS), published);
+    site.server.query(GAP);
+    assert_cash_is_unknown(&site);
+    site
+}
+
+#[track_caller]
+fn assert_cash_is_unknown(site: &Site) {
+    expect(site.server.psql().args(["--command", "table ledger_balances"]), 1, "lacks an extract of book cash");
+    assert_eq!(site.server.query("select count(*) from ledger_balances where book = 'shares'"), "0");
+}
+
+#[test]
+fn upgrade_asks_nothing_of_subscribers_or_standbys() {
+    let mut site = upgraded_with_gap();
+    site.server.become_standby();
+    assert_eq!(site.server.query("select count(*) from ledger_balances"), "0");
+}
+
+#[test]
+fn replicas_learn_of_gaps_once_their_table_is_logged() {
+    let mut site = upgraded_with_gap();
+    site.server.query("alter table ledger_private_gaps set logged");
+    assert!(site.server.query(PUBLISHED_COLUMNS).contains("ledger_private_gaps"));
+    site.server.become_standby();
+    assert_cash_is_unknown(&site);
 }

@@ -52,9 +52,7 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     let mut script = prepare_views(dialect) + &prepare_columns(dialect, POSTINGS);
     if has_private {
         script += &prepare_columns(dialect, PRIVATE_POSTINGS);
-        if !database.has(GAPS).await? {
-            script += GAPS_TABLE;
-        }
+        add_gaps(database).await?;
     }
     script += &views(database, has_private).await?;
     if dialect == Dialect::Postgres {
@@ -62,6 +60,18 @@ pub async fn migrate(database: &Database) -> Result<(), MirrorError> {
     }
     script += include_str!("layout/3.sql");
     database.execute_atomically(&dialect.of(&script)).await
+}
+
+/// For a copy that may have subscribers already. Layout 2 ignores the table, so this is a step of its own.
+async fn add_gaps(database: &Database) -> Result<(), MirrorError> {
+    if database.has(GAPS).await? {
+        return Ok(());
+    }
+    let mut script = database.dialect().of(GAPS_TABLE);
+    if database.dialect() == Dialect::Postgres {
+        script += include_str!("layout/private-gaps-unpublished.sql");
+    }
+    database.execute_atomically(&script).await
 }
 
 /// Adds the tables of private books, and extends the views.
@@ -118,6 +128,7 @@ async fn views(database: &Database, has_private: bool) -> Result<String, MirrorE
         .replace("{rights}", if has_private { " with (security_invoker)" } else { "" })
         .replace("{private_journal}", if has_private { include_str!("layout/private-journal.sql") } else { "" })
         .replace("{failure}", &gaps::failure(database.dialect()))
+        .replace("{gaps}", gaps::source(database).await?)
         .replace("{public_postings}", &public)
         .replace("{private_postings}", &private)
         .replace("{record_columns}", record.columns)

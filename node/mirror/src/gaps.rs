@@ -27,6 +27,15 @@ pub fn failure(dialect: Dialect) -> String {
     }
 }
 
+/// What the views of books read the gaps from.
+pub async fn source(database: &Database) -> Result<&'static str, MirrorError> {
+    if database.dialect() == Dialect::Sqlite {
+        return Ok(GAPS);
+    }
+    let function = "select 1 where to_regproc(quote_ident(current_schema) || '.ledger_readable_gaps') is not null";
+    Ok(if database.query(function).await?.is_empty() { GAPS } else { "ledger_readable_gaps()" })
+}
+
 /// Removes the gaps that are closed, and adds those of the blocks after this one. Returns the last block.
 /// `is_wanted` says whether the extract `e` belongs in the copy.
 pub async fn update(database: &Database, own: &Name, is_wanted: &str, after: u64) -> Result<u64, MirrorError> {

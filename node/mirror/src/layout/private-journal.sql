@@ -7,5 +7,5 @@ union all
 select cast(failure as bigint), cast(failure as integer), cast(failure as integer), cast(failure as integer), book,
     failure, failure, failure, failure, failure, failure, failure, failure, failure, cast(failure as date),
     cast(failure as boolean), failure, failure, failure
-from (select book, cast({failure} as text) as failure from ledger_private_gaps where book is not null) g
+from (select book, cast({failure} as text) as failure from {gaps} where book is not null) g
 where book is not null and length(coalesce(failure, book)) > 0

@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::{
-    books::organisation_of,
+    books::{Moves, organisation_of},
+    keyed::RecordId,
     private::{PrivateContent, PrivateRecord},
-    registry::{EntryKey, Policy, RecordType, Registry, TYPE_VERSION_KIND},
+    registry::{EntryKey, KeyRules, Policy, RecordType, Registry, TYPE_VERSION_KIND},
     transaction::Transaction,
     types::Name,
 };
@@ -33,8 +34,9 @@ pub(super) fn definition_keys(
             keys.push(EntryKey::Book(rule.book.clone()));
             let Some(book) = registry.books.get(&rule.book) else { continue };
             keys.extend(book.assets.clone().map(EntryKey::RecordType));
-            policies.extend(&book.issue);
+            policies.extend(book.issue.iter().chain(book.authority()));
         }
+        organisations.extend(contents.iter().flat_map(|content| account_owners(name, rules, content, registry)));
         if let Some(privacy) = &rules.private {
             organisations.extend(privacy.holders.iter().filter_map(|holder| holder.parse::<Name>().ok()));
             pointers.extend(privacy.pointers());
@@ -49,6 +51,24 @@ pub(super) fn definition_keys(
     keys.extend(organisations.into_iter().map(EntryKey::Organisation));
     let versions = (0..current).map(|terms| format!("{TYPE_VERSION_KIND}/{name}/{terms}"));
     keys.iter().map(ToString::to_string).chain(versions).collect()
+}
+
+/// The organisations whose accounts a content names. Like the check, this stops at the first that is unknown, so
+/// invented names cannot make a proof too large.
+fn account_owners(name: &Name, rules: &KeyRules, content: &PrivateContent, registry: &Registry) -> BTreeSet<Name> {
+    // Only assets depend on the key.
+    let id = RecordId { record_type: name.clone(), key: String::new(), owner: None };
+    let moves = Moves::of(rules, &id, &content.record).unwrap_or_default();
+    let mut owners = BTreeSet::new();
+    let accounts = moves.transfers.iter().flat_map(|transfer| [transfer.from.as_deref(), transfer.to.as_deref()]);
+    for owner in accounts.flatten().filter_map(organisation_of) {
+        let is_known = registry.organisations.contains_key(&owner);
+        owners.insert(owner);
+        if !is_known {
+            break;
+        }
+    }
+    owners
 }
 
 /// The versions of types that may judge a transaction. An upgrade also runs the checks of an earlier one.

@@ -203,8 +203,11 @@ impl Model {
         let is_missing = |field: &str| content.is_object() && (content[field].is_null() || content[field] == "");
         let applies =
             |rule: &&Move| rule.each.is_none() && content.as_object().is_some_and(|fields| rule.applies_to(fields));
-        let sources = moves.iter().filter(applies).flat_map(Move::sources);
-        let mut read = sources.filter_map(|source| source.strip_prefix('/'));
+        let lacks_field = |rule: &Move| {
+            let sources = [&rule.amount].into_iter().chain(rule.sources());
+            let first_missing = sources.filter_map(|source| source.strip_prefix('/')).find(|field| is_missing(field));
+            first_missing.is_some_and(|field| !comes_later(field))
+        };
         first([
             (is_new && current.keyed.private.is_some(), "a private type gets a public record"),
             (
@@ -215,7 +218,7 @@ impl Model {
             (!is_new && !is_upgrade && *content == edit["before"] && edit["documents"].is_null(), "it changes nothing"),
             (self.consumes_itself(edit, author, RecordName::reference), "it is its own input"),
             (!is_ordered(items(&consent["parties"])), "its parties are not in order"),
-            (read.any(|field| is_missing(field) && !comes_later(field)), "a move reads an empty field"),
+            (moves.iter().filter(applies).any(lacks_field), "a move reads an empty field"),
             (moves.iter().any(|rule| rule.each.is_some()) && content["lines"][0].is_number(), "a line has no fields"),
         ])
         .or(self.flaw_of_consent(consent, name, is_new))

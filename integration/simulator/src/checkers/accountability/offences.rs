@@ -65,6 +65,7 @@ impl Replay {
         let mut assets = BTreeSet::new();
         for extract in model.decisions.of(book) {
             let place = (extract.number, extract.organisation);
+            replay.has_deficit |= replay.has_uncovered_self_payment(extract);
             for group in netting_groups(extract) {
                 if let Some(offence) = replay.post(&group, model) {
                     replay.breaches.insert(place, offence);
@@ -79,6 +80,20 @@ impl Replay {
             }
         }
         replay
+    }
+
+    /// It changes no balance, so only the entries show it. The extract must not be posted yet.
+    fn has_uncovered_self_payment(&self, extract: &Extract) -> bool {
+        extract.entries.iter().enumerate().any(|(position, entry)| {
+            let movements = Movement::all([&entry.flows], extract.rules);
+            let mut own = movements.iter().filter(|movement| movement.is_to_itself && extract.has(&movement.account));
+            own.any(|Movement { account, change, .. }| {
+                let earlier = extract.entries[..position].iter().flat_map(|earlier| extract.posted().of(earlier));
+                let mut balance = self.balances.of(account);
+                earlier.filter(|(slot, _)| slot.account == *account).for_each(|(_, change)| balance.add(*change));
+                change.available() < 0 && balance.available() + change.available() < -self.balances.limit(account)
+            })
+        })
     }
 
     fn post(&mut self, group: &[Movement], model: &Model) -> Option<Offence> {

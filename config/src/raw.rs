@@ -61,10 +61,11 @@ pub struct NodeFile {
     /// Whether to skip most turns of a validator that keeps proposing late. With `false` on all nodes, blocks keep to its
     /// pace, so it does not fall behind.
     pub skip_slow_validators: RawFlag,
-    /// What a node with the role `peer` endorses: `everything` that a policy asks its organisation for, `nothing`, or
-    /// up to [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. With a list, it
-    /// also endorses calls that explicitly request its endorsement. It never endorses changes of contracts, and always
-    /// holds the private records of its organisation, and all documents.
+    /// What a node with the role `peer` signs automatically: `everything`, `nothing`, or up to
+    /// [`crate::endorse::MAX_LISTED`] entries such as `[record-type/trade, contract/settlement]`. A private record or a
+    /// document that needs this node is refused unless it is allowed here, and a list excludes records without a type.
+    /// If only a call's `--needs` asks for the node, its contract must be listed. The setting does not restrict purges,
+    /// or the organisation's own restatements. No node signs a change of a contract.
     pub endorse: RawEndorse,
     /// Up to [`MAX_INDEXES`] record fields to index, such as `[ISIN, seller.name]`, each of up to [`MAX_FIELD_BYTES`].
     pub indexes: RawIndexes,

@@ -84,9 +84,10 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
     };
+    let lacks_signatures =
+        |error: &ClientError| error.is(ProblemKind::PolicyNotMet) || error.is(ProblemKind::PrivateNotHeld);
     let fate = match fate {
-        // Unlike that of a policy, this refusal does not say how to collect signatures.
-        Err(error) if error.is(ProblemKind::PrivateNotHeld) && waits_for_people(nodes, draft).await => {
+        Err(error) if lacks_signatures(&error) && waits_for_people(nodes, draft).await => {
             let flag = if matches!(draft.body.operation, Operation::Decide(_)) { "--out" } else { "--propose" };
             return Err(Failure::failed(ClientError::Usage(format!("{error}; use {flag} to collect signatures"))));
         }

@@ -80,6 +80,17 @@ impl<'a> DerivedChange<'a> {
         let given = Moves::of(signed.rules, &signed.id, &row.with_computed(verdict));
         given.is_ok_and(|given| given.transfers == signed.after.transfers)
     }
+
+    /// The top-level fields that the record's moves read and the row lacks, in words.
+    fn unstated_fields(&self, row: &InputRow, verdict: &ComparedRow) -> Option<String> {
+        let edit = &self.change.edit;
+        let moves = &self.moves(edit.owner.as_ref()?).ok()?.rules.moves;
+        let record = edit.content.as_ref()?.to_json().ok()?;
+        let given = row.with_computed(verdict).to_json().ok()?;
+        let is_unstated = |field: &&String| given[field].is_null() && moves.iter().any(|one| one.reads(field));
+        let fields = Vec::from_iter(record.as_object()?.keys().filter(is_unstated).map(|field| format!("'{field}'")));
+        (!fields.is_empty()).then(|| fields.join(", "))
+    }
 }
 
 /// Why a row cannot be loaded, whatever the other rows are.
@@ -102,7 +113,8 @@ pub(crate) fn objection(
         }
         RowStatus::Changed if !may_amend && !is_report => Some(Reason::Differs {}),
         RowStatus::Changed if takes_step(verdict.matching) && !derived?.has_only_moves_of(row, verdict) => {
-            Some(Reason::refused("bad-move", "the record has moves that the row does not state; add their fields"))
+            let fields = derived?.unstated_fields(row, verdict).unwrap_or("their fields".into());
+            Some(Reason::refused("bad-move", format!("the record has moves that the row does not state; add {fields}")))
         }
         _ if options.is_alone && !verdict.waits_for.is_empty() => {
             let who = &verdict.waits_for;

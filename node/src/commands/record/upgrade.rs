@@ -11,6 +11,7 @@ use minidlt_client::{
 };
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Name;
+use minidlt_wire::ProblemKind;
 
 use super::{
     edit::assignment,
@@ -73,7 +74,11 @@ impl Upgrade {
         if report.errors.is_empty() {
             return Ok(printed?);
         }
-        let advice = advice(report.errors.iter().any(|error| error.reason.kind() == CONSENT_REQUIRED));
+        let has = |kind: &str| report.errors.iter().any(|error| error.reason.kind() == kind);
+        let advice = match has(ProblemKind::RecordDoesNotFit.name()) {
+            true => "give the fields that the new version needs with --set FIELD=VALUE",
+            false => advice(has(CONSENT_REQUIRED)),
+        };
         let what = format!("{} cannot be upgraded; {advice}", counted(report.errors.len(), "record"));
         Err(Failure::failed(ClientError::Usage(what)))
     }

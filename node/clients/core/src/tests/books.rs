@@ -228,6 +228,14 @@ fn loser_of_a_race_matches_and_proposes_each_break_once() {
 }
 
 #[test]
+fn refused_match_names_the_fields_to_add() {
+    let mut node = Node::default();
+    node.add([trade("a", 1, "reported")]);
+    let step = run(json!({"fields": ["id"]}), json!({"load": {}}), &json!([{"id": "a"}]), |it| node.answer(it));
+    assert!(step["failed"]["rows"][0]["detail"].to_string().contains("'sum'"), "{step}");
+}
+
+#[test]
 fn row_without_the_amount_does_not_match() {
     let mut node = Node::default();
     node.add([trade("a", 1, "reported")]);

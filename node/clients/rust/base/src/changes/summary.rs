@@ -245,7 +245,9 @@ impl From<&Change> for Summary {
             Change::AcceptRecordType(accept) => (format!("record type {}", accept.name), "accepted"),
             Change::SetBook(set) => (format!("book {}", set.name), "set"),
             #[cfg(feature = "unstable-types")]
-            Change::CloseBook(close) => (format!("book {} through {}", close.name, close.through), "closed"),
+            Change::CloseBook(close) => {
+                (format!("book {}: the period through {}", close.name, close.through), "closed")
+            }
             #[cfg(feature = "unstable-types")]
             Change::SetDefinitions(set) => {
                 (Vec::from_iter(set.parts().map(|part| Self::from(&part).whom)).join(", "), "set")

@@ -167,6 +167,7 @@ fn change_the_type(mut market: Market) {
     market.cluster.wait_ready(0);
 
     old_records_take_their_own_steps(&market);
+    old_clients_do_not_sign_what_they_misread(&market);
     the_parties_upgrade_by_agreement(&market);
     suspension_leaves_open_records(&market);
     followers_compute_the_same(&market);
@@ -190,8 +191,24 @@ fn old_records_take_their_own_steps(market: &Market) {
     market.load(SHOP, "order", "id,amount A,10 B,20 C,30");
 }
 
+fn old_clients_do_not_sign_what_they_misread(market: &Market) {
+    market.run(BANK, "record set order C@Shop amount=29 --propose", 0, &[]);
+    let waiting = || market.cluster.ask(1, SHOP, "/v1/proposals", &[]).json()["proposals"][0]["id"].clone();
+    until("the shop is asked", || waiting().is_string());
+    let id = waiting().as_str().expect("an id").to_owned();
+    let body = market.cluster.ask(1, SHOP, &format!("/v1/proposals/{id}"), &[]).json()["transaction"].to_string();
+    let post = |node, user, path| market.cluster.ask(node, user, path, &["--json", &body]);
+
+    let refused = post(1, SHOP, "/v1/proposals");
+    assert_eq!(refused.status, 422, "{refused:?}");
+    assert!(refused.json()["detail"].to_string().contains("version 0 of type order"), "{refused:?}");
+    assert_eq!(post(1, SHOP, "/v1/proposals?knows_versions=true").status, 202);
+    assert_eq!(post(0, BANK, "/v1/proposals").status, 202, "its author");
+    market.run(BANK, &format!("proposals withdraw {id}"), 0, &[]);
+}
+
 fn the_parties_upgrade_by_agreement(market: &Market) {
-    market.run(BANK, "record upgrade order", 1, &["order B@Shop", "fee", "2 records cannot be upgraded"]);
+    market.run(BANK, "record upgrade order", 1, &["order B@Shop", "fee", "2 records cannot be upgraded", "--set"]);
     let upgrade = "record upgrade order --where amount:le:20 --set fee=2";
     market.run(SHOP, &format!("{upgrade} --check"), 0, &["Shop reserves 2", "Shop pays 22", "1 proposed"]);
     let said = market.run(BANK, upgrade, 0, &["0 upgraded, 1 proposed"]);
@@ -206,6 +223,7 @@ fn the_parties_upgrade_by_agreement(market: &Market) {
 }
 
 fn suspension_leaves_open_records(market: &Market) {
+    market.run(BANK, "record-type suspend order", 1, &["use --propose"]);
     market.run(BANK, "record-type suspend order --out suspend.json", 0, &["can still take their steps"]);
     market.agree("record-type suspend order");
     market.run(BANK, "record step order settled", 0, &["Bank/fees receives 2", "1 record settled"]);

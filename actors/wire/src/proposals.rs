@@ -32,12 +32,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                  there, if a policy still asks for them. When nobody is missing, the author's gateways submit it. \
                  Attachments are sent as for a submission: after the problem `attachment-missing`.",
             )
+            .query::<ProposeQuery>()
             .takes::<SignedTransaction>()
             .takes_bytes(CBOR, "One signed transaction; a new private one with its content, as for a submission.")
             .answers::<WholeProposal>(202, "The proposal, with all endorsements that it has now.")
             .problems([
                 ProblemKind::PayloadTooLarge,
                 ProblemKind::BadEndorsement,
+                ProblemKind::BadMove,
                 ProblemKind::AttachmentMissing,
                 ProblemKind::Forbidden,
             ]),
@@ -77,6 +79,14 @@ pub struct ProposalsQuery {
     pub limit: Option<usize>,
     /// The `next` of an earlier answer.
     pub after: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ProposeQuery {
+    /// Whether the client shows payments by each record's own version. Without this, another's proposal is refused if a
+    /// record pays otherwise than the current version of its type says, or has a move with an option of rules 5.
+    pub knows_versions: Option<bool>,
 }
 
 /// Where a proposal is, as the caller sees it. Each is in one folder.

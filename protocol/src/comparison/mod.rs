@@ -10,6 +10,7 @@ mod verdicts;
 
 pub use self::{
     keyed_rows::compare_keyed,
+    old_clients::misread_proposal,
     request::{ComparingNode, Request},
     signers::compare_unkeyed,
 };

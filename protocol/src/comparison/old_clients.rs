@@ -3,23 +3,45 @@
 
 use super::{request::Request, verdicts::objection};
 use crate::{
-    registry::{Move, RecordType, States, Step},
+    keyed::EditVersions,
+    registry::{Move, RecordType, Registry, States, Step},
     rows::Objection,
+    transaction::Operation,
+    types::Name,
 };
 
 /// Objects to an edit under this version, if the client would show it wrongly.
 pub(super) fn misread_version(request: &Request<'_>, version: &RecordType) -> Option<Objection> {
-    let current = request.registry.record_types.get(request.record_type)?;
-    let is_readable = || !version.moves().iter().any(Move::needs_fifth_rules);
-    if request.knows_versions || (is_readable() && (version.terms == current.terms || pay_alike(version, current))) {
+    if request.knows_versions {
         return None;
     }
-    let detail = format!(
-        "it has version {} of its type, whose payments this client would show wrongly; upgrade the library to 0.5.0, or \
-         compare with knows_versions=true",
+    let detail = misreading(request.record_type, version, request.registry)?;
+    Some(objection("bad-move", &format!("it has {detail}"), Vec::new()))
+}
+
+/// Why such a client must not sign another's proposal.
+pub fn misread_proposal(proposal: &Operation, registry: &Registry) -> Option<String> {
+    let versions = proposal.edits().iter().filter_map(|edit| EditVersions::of(edit, registry).ok());
+    let public = versions.flat_map(|edit| [edit.before, edit.after]).map(|version| (version.name, version.record_type));
+    let private = proposal.private_records().iter().filter_map(|record| {
+        let name = record.record_type.as_ref()?;
+        Some((name, registry.type_version(name, record.consent.as_ref()?.terms)?))
+    });
+    let detail = public.chain(private).find_map(|(name, version)| misreading(name, version, registry))?;
+    Some(format!("the proposal has a record of {detail}"))
+}
+
+fn misreading(name: &Name, version: &RecordType, registry: &Registry) -> Option<String> {
+    let current = registry.record_types.get(name)?;
+    let is_readable = !version.moves().iter().any(Move::needs_fifth_rules);
+    if is_readable && (version.terms == current.terms || pay_alike(version, current)) {
+        return None;
+    }
+    Some(format!(
+        "version {} of type {name}, whose payments this client would show wrongly; upgrade the library to 0.5.0, or \
+         add knows_versions=true to the request",
         version.terms
-    );
-    Some(objection("bad-move", &detail, Vec::new()))
+    ))
 }
 
 fn pay_alike(version: &RecordType, current: &RecordType) -> bool {

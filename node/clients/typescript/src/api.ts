@@ -7928,6 +7928,8 @@ export interface operations {
             query?: {
                 /** @description Write integers beyond 2^53 - 1 as strings. */
                 integers?: components["parameters"]["Integers"];
+                /** @description Whether the client shows payments by each record's own version. Without this, another's proposal is refused if a record pays otherwise than the current version of its type says, or has a move with an option of rules 5. */
+                knows_versions?: boolean;
             };
             header?: never;
             path?: never;
@@ -7976,7 +7978,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Such as `bad-endorsement`. */
+            /** @description Such as `bad-endorsement`, `bad-move`. */
             422: {
                 headers: {
                     [name: string]: unknown;

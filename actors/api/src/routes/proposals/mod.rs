@@ -8,11 +8,12 @@ use std::sync::Arc;
 
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
 use minidlt_protocol::{
+    comparison::misread_proposal,
     private::ContentId,
     proposals::{NotKept, NoteKind, NoteRefused, SignedNote},
-    registry::Role,
-    transaction::Refusal,
-    types::Hash,
+    registry::{Registry, Role},
+    transaction::{self, Refusal, TransactionBytes},
+    types::{Hash, Identity, RulesVersion},
 };
 use minidlt_services::{
     messages::{
@@ -23,7 +24,7 @@ use minidlt_services::{
     submission::Submission,
 };
 use minidlt_wire::{
-    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal, WithdrawnTag,
+    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, ProposeQuery, WithdrawnProposal, WithdrawnTag,
     limits::{PREPARATION_BYTES, SMALL_BODY_BYTES},
 };
 
@@ -83,6 +84,7 @@ pub async fn attachment(
 pub async fn post(
     state: web::Data<State>,
     By(caller): By,
+    Query(query): Query<ProposeQuery>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -95,11 +97,24 @@ pub async fn post(
     } else {
         signed::from_json(&body.bytes, &registry)?.into()
     };
+    if query.knows_versions != Some(true) && registry.rules >= RulesVersion::FIFTH {
+        let (transaction, signer) = (submission.transaction.clone(), caller.identity.clone());
+        made_in_turn(&state.shown, &caller.identity, move || check_readable(&transaction, &signer, &registry)).await?;
+    }
     let by = Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
     let taken = state.api.proposals.propose.send(Propose { by, submission }).await;
     let proposal = taken.map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))??;
     let shown = made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
     Ok(HttpResponse::Accepted().content_type(JSON).body(shown))
+}
+
+/// Refuses another's proposal whose payments a library of 0.4.0 has shown wrongly to its signer.
+fn check_readable(transaction: &TransactionBytes, signer: &Identity, registry: &Registry) -> Result<(), Problem> {
+    let (_, body) = transaction::open(transaction.as_slice()).map_err(|refusal| Problem::refused(&refusal))?;
+    match misread_proposal(&body.operation, registry) {
+        Some(detail) if body.author != *signer => Err(Problem::new(ProblemKind::BadMove, detail)),
+        _ => Ok(()),
+    }
 }
 
 /// Takes a note, which need not be the caller's own.

@@ -157,7 +157,8 @@ class AsyncProposals:
         upload = AsyncUpload(draft.id, draft._files, self._connection.patience)
 
         async def post(node: AsyncNode) -> api.WholeProposal:
-            return await node.json("POST", "/v1/proposals", content=item, headers={"content-type": "application/cbor"})
+            headers = {"content-type": "application/cbor"}
+            return await node.json("POST", "/v1/proposals?knows_versions=true", content=item, headers=headers)
 
         return await self._connection.first(lambda node: upload.offer(node, partial(post, node)), only=only)
 

@@ -158,7 +158,8 @@ class Proposals:
         upload = Upload(draft.id, draft._files, self._connection.patience)
 
         def post(node: Node) -> api.WholeProposal:
-            return node.json("POST", "/v1/proposals", content=item, headers={"content-type": "application/cbor"})
+            headers = {"content-type": "application/cbor"}
+            return node.json("POST", "/v1/proposals?knows_versions=true", content=item, headers=headers)
 
         return self._connection.first(lambda node: upload.offer(node, partial(post, node)), only=only)
 

@@ -18,6 +18,8 @@ use crate::{
     },
 };
 
+const PROPOSE_PATH: &str = "/v1/proposals?knows_versions=true";
+
 /// A proposal whose operation is left as JSON: it may be one of a later version.
 pub type Proposal = WaitingProposal<Value>;
 
@@ -135,8 +137,8 @@ impl NodeClient {
     /// Proposes a signed transaction, or adds its endorsements to the one that is there. A private content is sent, too.
     pub async fn propose(&self, draft: &Draft) -> Result<Proposal, ClientError> {
         match draft.contents().first() {
-            Some(_) => self.post("/v1/proposals", CBOR, draft.to_bytes().as_slice().to_vec()).await,
-            None => self.post("/v1/proposals", JSON, body_of(draft)).await,
+            Some(_) => self.post(PROPOSE_PATH, CBOR, draft.to_bytes().as_slice().to_vec()).await,
+            None => self.post(PROPOSE_PATH, JSON, body_of(draft)).await,
         }
     }
 

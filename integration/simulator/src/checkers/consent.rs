@@ -1,7 +1,7 @@
 //! Promise 2: whoever loses or issues an amount has signed that revision, or an earlier one whose terms allow it.
 
 use crate::{
-    model::{Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Role, Transition},
+    model::{Breach, Definitions, Fields, Member, Model, Org, Origin, Record, Revision, Role, Transition},
     violation::{KnownFault, Promise::Consent, Violation},
 };
 
@@ -147,7 +147,7 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
         return None;
     }
     let mut former = model.issuers_since(book, origin);
-    let cause = if issuer.is_met(&origin.signers, content) {
+    let cause = if issuer.is_met(&with_removed_peers(record.current(), model), content) {
         Some(KnownFault::PeerIssuesForAnyone)
     } else {
         let has_former =
@@ -155,6 +155,13 @@ fn check_issuer(record: &Record, book: &str, model: &Model) -> Option<Violation>
         (has_former && record.tag.is_some()).then_some(KnownFault::FormerIssuerIssues)
     };
     Some(Consent.violation(UNSIGNED_ISSUE, &record.name).caused_by(cause, model.rules))
+}
+
+/// The signers of a revision. The node of a removed holder counts among them.
+pub fn with_removed_peers(revision: &Revision, model: &Model) -> Vec<Member> {
+    let holders = revision.private.iter().flat_map(|custody| &custody.holders);
+    let peers = holders.filter(|holder| !model.is_member(**holder)).map(|holder| holder.member(Role::Peer));
+    revision.origin.signers.iter().copied().chain(peers).collect()
 }
 
 /// Whoever has issued an amount is a party to its record, and so is the owner of an asset.

@@ -19,7 +19,7 @@ use minidlt_sandbox::{CommittedBlock, Error, Result};
 
 pub(super) use self::private_edit::edited;
 use self::{private_edit::PrivateEdit, twin::Twin};
-use super::conservation::read_book;
+use super::{consent::with_removed_peers, conservation::read_book};
 use crate::{
     history::{Action, Request, Timing},
     model::{Model, Origin, Policy, Record, Revision},
@@ -192,7 +192,13 @@ fn cause_of_acceptance(
         let has_signed =
             |issuer: &Option<Policy>| issuer.iter().all(|policy| policy.is_met(signers, &revision.content));
         let is_about_signers = refusal.detail.contains("is not met") || refusal.detail.contains("issue in book");
-        if is_about_signers && !issuers.next().is_some_and(has_signed) && issuers.any(has_signed) {
+        let Some(Some(issuer)) = issuers.next().filter(|issuer| is_about_signers && !has_signed(issuer)) else {
+            continue;
+        };
+        if issuer.is_met(&with_removed_peers(revision, model), &revision.content) {
+            return Some(KnownFault::PeerIssuesForAnyone);
+        }
+        if issuers.any(has_signed) {
             return Some(KnownFault::FormerIssuerIssues);
         }
     }

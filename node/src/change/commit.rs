@@ -24,7 +24,7 @@ use minidlt_protocol::{
     transaction::Operation,
     types::{Hash, Height, Name, RulesVersion},
 };
-use minidlt_wire::{Objection, PolicyReport, ProblemKind};
+use minidlt_wire::{Objection, PolicyReport};
 use thiserror::Error;
 
 use crate::{
@@ -84,8 +84,10 @@ pub async fn submit(nodes: &[NodeClient], draft: &Draft, files: &[AttachmentFile
             return Err(Failure::interrupted(signal, NotDone::Interrupted { signal, id: draft.id }));
         }
     };
-    let lacks_signatures =
-        |error: &ClientError| error.is(ProblemKind::PolicyNotMet) || error.is(ProblemKind::PrivateNotHeld);
+    let lacks_signatures = |error: &ClientError| match error {
+        ClientError::Refused { problem, .. } => is_lack_of_signatures(problem.kind()),
+        _ => false,
+    };
     let fate = match fate {
         Err(error) if lacks_signatures(&error) && waits_for_people(nodes, draft).await => {
             let flag = if matches!(draft.body.operation, Operation::Decide(_)) { "--out" } else { "--propose" };

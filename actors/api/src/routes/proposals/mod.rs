@@ -98,7 +98,8 @@ pub async fn post(
         signed::from_json(&body.bytes, &registry)?.into()
     };
     if query.knows_versions != Some(true) && registry.rules >= RulesVersion::FIFTH {
-        let (transaction, signer) = (submission.transaction.clone(), caller.identity.clone());
+        let transaction = submission.transaction.clone();
+        let signer = caller.identity.clone();
         made_in_turn(&state.shown, &caller.identity, move || check_readable(&transaction, &signer, &registry)).await?;
     }
     let by = Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };

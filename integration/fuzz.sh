@@ -62,19 +62,21 @@ write_seeds() {
 
 program() { printf '%s' "$built/$triple/release/$1"; }
 
-# fuzz TARGET: fuzzes a target, and prints its line of the table. The output of libFuzzer is in a log.
+# fuzz TARGET: fuzzes a target until its first crash, and prints its line of the table.
 fuzz() {
-    local target="$1" log="$work/$1.log" crashes edges
+    local target="$1" log="$work/$1.log" crashes=0 edges
     mkdir -p "$work/corpus/$target" "$integration/fuzz/corpus/$target" "$integration/fuzz/artifacts/$target"
     "$(program "$target")" -max_total_time="$seconds" -max_len="$MAX_INPUT_BYTES" -timeout="$MAX_SECONDS" \
         -rss_limit_mb="$MAX_MEMORY_MIB" -print_final_stats=1 -artifact_prefix="$integration/fuzz/artifacts/$target/" \
-        "$work/corpus/$target" "$integration/fuzz/corpus/$target" "$work/seeds/$target" >"$log" 2>&1 || true
-    crashes="$(grep -c '^Test unit written to' "$log" || true)"
+        "$work/corpus/$target" "$integration/fuzz/corpus/$target" "$work/seeds/$target" >"$log" 2>&1 || crashes=1
     edges="$(grep -o 'cov: [0-9]*' "$log" | tail -n 1 | cut -d' ' -f2)"
     stat() { sed -n "s/^stat::$1: *//p" "$log"; }
     printf '%-12s %12s %8s %8s %8s %8s\n' "$target" "$(stat number_of_executed_units)" "${edges:-0}" \
         "$(find "$work/corpus/$target" -type f | wc -l)" "$(stat peak_rss_mb)" "$crashes"
-    [ "$crashes" -eq 0 ] || failed=1
+    if [ "$crashes" -ne 0 ]; then
+        say "$target failed: see $log"
+        failed=1
+    fi
 }
 
 # keep_best TARGET: keeps the inputs that reach most of the code with the least data. libFuzzer first writes those that

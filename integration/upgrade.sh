@@ -25,22 +25,30 @@ rocksdb() {
     dirname "${library#* }"
 }
 
-# earlier_program COMMIT: builds the program of a commit, unless it is there. Its speed does not matter, so it is optimised
-# less, which takes a fraction of the time.
+# The speed of an earlier program does not matter, so only its dependencies are optimised, and only a little. With one
+# profile and one build directory, releases share most of them.
+profile=(
+    --config profile.release.opt-level=0 --config profile.release.debug=false --config 'profile.release.lto="off"'
+    --config 'profile.release.package."*".opt-level=1' --config 'profile.release.package."*".codegen-units=1'
+)
+work="$(mktemp -d)"
+trap 'rm -rf "$work"' EXIT
+
+# earlier_program COMMIT: builds the program of a commit, unless it is there.
 earlier_program() {
-    local commit="$1" program="$programs/$1/minidlt" source rocksdb
+    local commit="$1" program="$programs/$1/minidlt" source="$work/$1" rocksdb
     [ ! -x "$program" ] || return 0
     git cat-file -e "$commit^{commit}" 2>/dev/null || die "commit $commit is not in this clone; run: git fetch --unshallow"
     say "building the program of $commit"
-    source="$(mktemp -d)"
-    git archive "$commit" | tar -x -C "$source"
+    mkdir "$source"
+    # Cargo notices changed sources by their times.
+    git archive "$commit" | tar -x --touch -C "$source"
     rocksdb="$(rocksdb)"
-    (cd "$source" && env ROCKSDB_LIB_DIR="$rocksdb" ROCKSDB_STATIC=1 CARGO_TARGET_DIR="$source/target" \
-        cargo build --release --locked -p minidlt --config profile.release.opt-level=1 --config profile.release.debug=false) ||
+    (cd "$source" && env ROCKSDB_LIB_DIR="$rocksdb" ROCKSDB_STATIC=1 CARGO_TARGET_DIR="$work/target" RUSTFLAGS="" \
+        cargo build --release --locked -p minidlt "${profile[@]}") ||
         die "the program of $commit cannot be built; see what cargo says above"
     mkdir -p "$programs/$commit"
-    mv "$source/target/release/minidlt" "$program"
-    rm -rf "$source"
+    mv "$work/target/release/minidlt" "$program"
 }
 
 ensure_build_tools

@@ -334,6 +334,8 @@ long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
 long_balances() { TEST_RACE_MOVES=100000 tests --test everyday -- race::balances:: race::keeper::no_ --nocapture; }
 
+long_cargo_install() { integration/cargo-install.sh; }
+
 long_cel() {
     TEST_CALCULATIONS=50000 tests --test cel arithmetic
     if [ -n "${TEST_CEL_SPEC:-}" ]; then

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Installs the last commit with `cargo install` from a git URL, and starts a network with that program.
+set -euo pipefail
+
+root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
+work="$(mktemp -d)"
+program="$work/bin/minidlt"
+
+clean_up() {
+    [ ! -d "$work/network" ] || "$program" demo stop --dir "$work/network" || true
+    rm -rf "$work"
+}
+trap clean_up EXIT
+
+# A repository of its own, because cargo cannot fetch from a shallow one.
+cd "$work"
+git -C "$root" archive --prefix clone/ HEAD | tar -x
+git init --quiet clone
+git -C clone add --all --force
+git -C clone -c user.name=test -c user.email=test@example.org commit --quiet --message Test
+
+# As a user has it: without the settings of our scripts.
+env -u CARGO_TARGET_DIR -u CC cargo install --locked --git "file://$work/clone" --root "$work" minidlt
+"$program" init --nodes 4 --base-port 21001 --dir network
+"$program" demo --detach --dir network | tee output
+grep --quiet "receipt verified offline: " output

@@ -14,11 +14,11 @@ add() { npm install --silent --no-audit --no-fund "$@"; }
 # try oldest|newest
 try() (
     local copy="$work/$1/node/clients/typescript" node tools
-    mkdir -p "$copy" "$copy/../core" "$work/$1/protocol/tests" "$work/$1/config/proxy" "$work/$1/runtime"
+    mkdir -p "$copy" "$work/$1/runtime"
     cp -r "$client"/{dist,scripts,test,package.json} "$copy"
-    cp "$client/../../../protocol/tests"/*.json "$work/$1/protocol/tests"
-    cp "$client/../../../config/proxy/proxy-cases.json" "$work/$1/config/proxy"
-    cp "$client/../core/vectors.json" "$copy/../core"
+    # The tests read vectors from the rest of the project.
+    ln -s "$client"/../../../{actors,config,protocol} "$work/$1"
+    ln -s "$client/../core" "$copy/.."
     cd "$copy"
     npm pkg delete devDependencies scripts.prepare
     if [ "$1" = oldest ]; then

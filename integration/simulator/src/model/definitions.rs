@@ -282,10 +282,12 @@ impl RecordType {
     pub fn to_json(&self) -> Value {
         let mut whole = compact(self);
         let text = json!({"type": "string"});
+        // A type's file may test only for a text that cannot be empty.
+        let note = json!({"type": "string", "minLength": 1});
         let number = json!({"type": "number"});
         whole["schema"]["type"] = "object".into();
         whole["schema"]["properties"] = json!({
-            "id": text, "status": text, "from": text, "to": text, "agent": text, "note": text,
+            "id": text, "status": text, "from": text, "to": text, "agent": text, "note": note,
             "asset": text, "lot": text, "link": text, "amount": number, "fee": number,
             "until": {"type": "string", "format": "date"}, "day": {"type": "string", "format": "date"}, "kind": text,
             "lines": {"type": "array", "items": {"properties": {"to": text, "amount": number}}},

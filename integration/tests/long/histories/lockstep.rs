@@ -52,7 +52,7 @@ impl Lockstep {
             self.wait_until_idle();
         }
         let before = self.simulation.model.clone();
-        let expected = self.perform_in_memory(action);
+        let expected = self.perform_in_memory(rehearsal);
         let verdict = self.perform_on_nodes(rehearsal, &before);
         assert!(verdict.is_ok() == expected.is_ok(), "the real verdict is {verdict:?}, but in memory {expected:?}");
         self.count(if verdict.is_ok() { "accepted" } else { "refused" });
@@ -85,7 +85,7 @@ impl Lockstep {
         listed(self.counts.iter().map(|(what, count)| format!("{what} {count}")))
     }
 
-    fn perform_in_memory(&mut self, action: &Action) -> Result<()> {
+    fn perform_in_memory(&mut self, Rehearsal { action, signers, .. }: &Rehearsal) -> Result<()> {
         let result = self.simulation.perform(action.clone()).result.clone();
         assert_eq!(self.simulation.failure(), None);
         let world = &self.simulation.world;
@@ -93,6 +93,10 @@ impl Lockstep {
             // Sending a committed transaction again gives its first result.
             Action::Send(number) if is_for_this_network(&world.proposals[number], world) => {
                 result.or_else(|error| world.network.result_of(&world.proposals[number].id).or(Err(error)))
+            }
+            // The last signer's command fails if the proposal does.
+            Action::Load(_) if !signers.is_empty() => {
+                result.and_then(|()| world.last_client.sent.iter().try_for_each(|id| world.network.result_of(id)))
             }
             // The command fails if it leaves a record behind.
             Action::Run(_) => {

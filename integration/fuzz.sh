@@ -69,7 +69,7 @@ fuzz() {
     "$(program "$target")" -max_total_time="$seconds" -max_len="$MAX_INPUT_BYTES" -timeout="$MAX_SECONDS" \
         -rss_limit_mb="$MAX_MEMORY_MIB" -print_final_stats=1 -artifact_prefix="$integration/fuzz/artifacts/$target/" \
         "$work/corpus/$target" "$integration/fuzz/corpus/$target" "$work/seeds/$target" >"$log" 2>&1 || crashes=1
-    edges="$(grep -o 'cov: [0-9]*' "$log" | tail -n 1 | cut -d' ' -f2)"
+    edges="$(grep -o 'cov: [0-9]*' "$log" | tail -n 1 | cut -d' ' -f2 || true)"
     stat() { sed -n "s/^stat::$1: *//p" "$log"; }
     printf '%-12s %12s %8s %8s %8s %8s\n' "$target" "$(stat number_of_executed_units)" "${edges:-0}" \
         "$(find "$work/corpus/$target" -type f | wc -l)" "$(stat peak_rss_mb)" "$crashes"

@@ -182,7 +182,7 @@ async fn send_all(shared: &Rc<LoadState>, nodes: &[NodeClient], pace: Pace) {
     let mut next = 0;
     loop {
         let now = shared.now();
-        if now >= end {
+        if pace.is_over(now, end, next) {
             return;
         }
         if next >= total {

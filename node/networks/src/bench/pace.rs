@@ -15,6 +15,8 @@ pub enum Pace {
 const MAX_BATCH: usize = 256;
 /// The shortest pause between two looks at the schedule. Transactions that become due within it share a request.
 pub const TICK: Duration = Duration::from_millis(1);
+/// How long after its end a schedule that has fallen behind is still sent.
+const GRACE: Duration = Duration::from_secs(5);
 
 impl Pace {
     /// How many more transactions are due now, after `sent`, of which `under_way` are not committed yet.
@@ -40,6 +42,14 @@ impl Pace {
         match self {
             Self::Open { per_s } => scheduled(*per_s, sent) < end,
             Self::Closed { .. } => true,
+        }
+    }
+
+    /// Whether sending stops. Dropping overdue transactions would hide the worst latencies.
+    pub fn is_over(&self, now: Duration, end: Duration, sent: usize) -> bool {
+        match self {
+            Self::Open { .. } if self.wants_more(end, sent) => now >= end + GRACE,
+            _ => now >= end,
         }
     }
 
@@ -104,6 +114,16 @@ mod tests {
             assert!(Pace::Open { per_s }.wants_more(end, signed - 1), "{per_s}");
         }
         assert!(Pace::Closed { under_way: 1 }.wants_more(end, 1_000_000));
+    }
+
+    #[test]
+    fn overdue_transactions_are_sent_shortly_after_the_end() {
+        let pace = Pace::Open { per_s: 20.0 };
+        let end = Duration::from_secs(2);
+        assert!(!pace.is_over(end + TICK, end, 39));
+        assert!(pace.is_over(end + TICK, end, 40));
+        assert!(pace.is_over(end + GRACE, end, 39));
+        assert!(Pace::Closed { under_way: 1 }.is_over(end, end, 39));
     }
 
     #[test]

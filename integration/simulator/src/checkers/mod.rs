@@ -76,6 +76,10 @@ impl Checkers {
         Ok(())
     }
 
+    pub fn before_attempt(&mut self, action: &Action, model: &Model) {
+        self.custody.before_attempt(action, model);
+    }
+
     /// Runs when the model has read a transaction, which has revised the records at these positions.
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) {
         self.violations.extend(validity::check_commit(commit, model));

@@ -34,6 +34,13 @@ pub struct CustodyCheckers {
 }
 
 impl CustodyCheckers {
+    /// A share names the latest revision or extract, and its own block may bring a later one.
+    pub fn before_attempt(&mut self, action: &Action, model: &Model) {
+        if let Action::Submit(transaction) = action {
+            self.confidentiality.note_share(transaction, model);
+        }
+    }
+
     pub fn after_commit(&mut self, commit: &Commit, revised: &[usize], model: &Model) -> Vec<Violation> {
         let revisions =
             revised.iter().filter_map(|position| entitlement::check_revision(&model.records[*position], model));
@@ -66,12 +73,11 @@ impl CustodyCheckers {
         }
         self.actions += 1;
         let census = Census::new(world, model, &self.ids);
-        if let Action::Submit(transaction) = action {
-            self.confidentiality.note_share(transaction, model);
-            if let Err(Error::Refusal(objection)) = result {
-                violations.extend(confidentiality::check_refusal(transaction, &objection.detail, model));
-                violations.extend(isolation::check_refusal(transaction, &objection.detail, &census));
-            }
+        if let Action::Submit(transaction) = action
+            && let Err(Error::Refusal(objection)) = result
+        {
+            violations.extend(confidentiality::check_refusal(transaction, &objection.detail, model));
+            violations.extend(isolation::check_refusal(transaction, &objection.detail, &census));
         }
         if result.is_ok() {
             violations.extend(self.durability.check_action(action, &census));

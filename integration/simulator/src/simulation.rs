@@ -121,7 +121,7 @@ impl Simulation {
     }
 
     fn perform_and_check(&mut self, action: &Action) -> Result<()> {
-        self.checkers.before_attempt(action, &self.model);
+        self.checkers.before_attempt(action, &self.world, &self.model);
         let result = self.world.perform(action, &self.model);
         if matches!(result, Err(Error::Fault(_))) {
             return result;

@@ -76,8 +76,9 @@ impl Checkers {
         Ok(())
     }
 
-    pub fn before_attempt(&mut self, action: &Action, model: &Model) {
+    pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
         self.custody.before_attempt(action, model);
+        self.accountability.before_attempt(action, world, model);
     }
 
     /// Runs when the model has read a transaction, which has revised the records at these positions.

@@ -39,9 +39,19 @@ pub struct Accountability {
     terms: Findings,
     /// The number of restatements since the last check.
     new_restatements: usize,
+    /// The ids of the extracts that their keepers lacked before the latest restatement.
+    missing_at_review: BTreeSet<String>,
 }
 
 impl Accountability {
+    pub fn before_attempt(&mut self, action: &Action, world: &World, model: &Model) {
+        if matches!(action, Action::Submit(Transaction { request: Request::Restate(_), .. }) | Action::Send(_)) {
+            let extracts = model.decisions.extracts.iter();
+            let missing = extracts.filter(|extract| !world.holds(extract.keeper, &extract.original.content));
+            self.missing_at_review = missing.map(|extract| extract.original.content.id.clone()).collect();
+        }
+    }
+
     /// Notes what the current revision of a record would have violated with an honest keeper.
     pub fn note(&mut self, record: &Record, violations: impl Iterator<Item = Violation>, model: &Model) {
         self.terms.note(record, violations, model);
@@ -125,8 +135,13 @@ impl Accountability {
                 if node == keeper {
                     violations.extend(service::check_waiting(keeper, world, model)?);
                     // Restatements in one block are reviewed without each other.
-                    let reviewed = world.last_commit.filter(|_| self.new_restatements == 1);
-                    violations.extend(reviewed.and_then(|id| restatements::check_review(&auditor, &id.to_string())));
+                    if let Some(id) = world.last_commit.filter(|_| self.new_restatements == 1) {
+                        violations.extend(restatements::check_review(
+                            &auditor,
+                            &id.to_string(),
+                            &self.missing_at_review,
+                        ));
+                    }
                 }
             }
         }

@@ -26,7 +26,7 @@ rocksdb() {
 }
 
 # The speed of an earlier program does not matter, so only its dependencies are optimised, and only a little. With one
-# profile and one build directory, releases share most of them.
+# profile and one build directory, releases share those that have not changed.
 profile=(
     --config profile.release.opt-level=0 --config profile.release.debug=false --config 'profile.release.lto="off"'
     --config 'profile.release.package."*".opt-level=1' --config 'profile.release.package."*".codegen-units=1'

@@ -120,6 +120,8 @@ pub fn client(credentials: Option<&Credentials>, newest: SslVersion) -> Ssl {
     let make = || {
         let mut context = SslContext::builder(SslMethod::tls())?;
         context.set_max_proto_version(Some(newest))?;
+        // A system may prefer P-384. Its handshakes are so slow that idle connections expire before a crowd is complete.
+        context.set_groups_list("P-256")?;
         // The test claims to know the newest rules. Otherwise the nodes of a new network would refuse it.
         let known = format!("minidlt/{}", RulesVersion::LATEST);
         context.set_alpn_protos(&[&[known.len() as u8], known.as_bytes()].concat())?;

@@ -12,12 +12,8 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# A repository of its own, because cargo cannot fetch from a shallow one.
 cd "$work"
-git -C "$root" archive --prefix clone/ HEAD | tar -x
-git init --quiet clone
-git -C clone add --all --force
-git -C clone -c user.name=test -c user.email=test@example.org commit --quiet --message Test
+"$root/integration/copy-repository.sh" clone
 
 # As a user has it: without the settings of our scripts.
 env -u CARGO_TARGET_DIR -u CC cargo install --locked --git "file://$work/clone" --root "$work" minidlt

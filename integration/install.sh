@@ -8,12 +8,7 @@ work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-# A repository of its own. That of the project may be shallow, and pip's filtered clone of such a one never ends in git 2.39.
-git -C "$root" archive --prefix clone/ HEAD | tar -x
-git init --quiet clone
-git -C clone config uploadpack.allowFilter true
-git -C clone add --all
-git -C clone -c user.name=test -c user.email=test@example.org commit --quiet --message Test
+"$root/integration/copy-repository.sh" clone
 url="git+file://localhost$work/clone"
 jq -j '.receipt' clone/protocol/tests/vectors.json >receipt.json
 jq -j '."genesis bft, as JSON"' clone/protocol/tests/vectors.json >genesis.yaml

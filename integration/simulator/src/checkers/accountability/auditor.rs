@@ -1,5 +1,7 @@
 //! What the contents of one node show of one book.
 
+use std::collections::BTreeSet;
+
 use crate::{
     model::{ContentName, Effect, Entry, Extract, Model, Org},
     world::World,
@@ -12,14 +14,20 @@ pub(super) struct Auditor<'a> {
     pub is_whole: bool,
     pub world: &'a World,
     pub model: &'a Model,
+    /// The ids of contents that count as missing, even if the node holds them now.
+    missing: Option<&'a BTreeSet<String>>,
 }
 
 impl<'a> Auditor<'a> {
     pub fn new(node: Org, book: &'a str, world: &'a World, model: &'a Model) -> Self {
-        let mut auditor = Self { node, book, is_whole: false, world, model };
+        let mut auditor = Self { node, book, is_whole: false, world, model, missing: None };
         auditor.is_whole = model.definitions.books[book].keeper == Some(node)
             || (auditor.is_reader() && auditor.first_hidden().is_none());
         auditor
+    }
+
+    pub fn without(&self, missing: &'a BTreeSet<String>) -> Self {
+        Self { missing: Some(missing), ..*self }
     }
 
     pub fn is_reader(&self) -> bool {
@@ -52,7 +60,7 @@ impl<'a> Auditor<'a> {
     }
 
     pub fn holds(&self, content: &ContentName) -> bool {
-        self.world.holds(self.node, content)
+        self.world.holds(self.node, content) && !self.missing.is_some_and(|missing| missing.contains(&content.id))
     }
 
     /// Whether it can work out what a revision moves. It does not wait for purged ones, so those never count.

@@ -136,11 +136,9 @@ impl Accountability {
                     violations.extend(service::check_waiting(keeper, world, model)?);
                     // Restatements in one block are reviewed without each other.
                     if let Some(id) = world.last_commit.filter(|_| self.new_restatements == 1) {
-                        violations.extend(restatements::check_review(
-                            &auditor,
-                            &id.to_string(),
-                            &self.missing_at_review,
-                        ));
+                        // A party may recompute a lost extract after a restatement, too late for the review.
+                        let reviewer = auditor.without(&self.missing_at_review);
+                        violations.extend(restatements::check_review(&reviewer, &id.to_string()));
                     }
                 }
             }

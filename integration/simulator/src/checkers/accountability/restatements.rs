@@ -1,7 +1,5 @@
 //! Who must sign a restatement, what it may replace, and what an honest keeper endorses.
 
-use std::collections::BTreeSet;
-
 use minidlt_protocol::{private::ContentId, transaction::Transaction};
 
 use super::auditor::Auditor;
@@ -68,15 +66,10 @@ fn is_release(listed: &ListedExtract, model: &Model) -> bool {
 }
 
 /// An honest keeper has just endorsed this restatement, so its contents must not contradict it.
-pub(super) fn check_review(keeper: &Auditor<'_>, id: &str, missing: &BTreeSet<String>) -> Option<Violation> {
+pub(super) fn check_review(keeper: &Auditor<'_>, id: &str) -> Option<Violation> {
     let is_new = |extract: &Extract| extract.replacement.as_ref().unwrap_or(&extract.original).transaction == id;
     let is_refuted = |extract: &Extract| {
         let sides = Vec::from_iter(keeper.extracts().filter(|side| side.number == extract.number));
-        // A party rebuilds its books after a restatement. It may recompute a lost extract, too late for the review.
-        if sides.iter().any(|side| missing.contains(&side.original.content.id) && keeper.holds(&side.original.content))
-        {
-            return false;
-        }
         // Two wrong sides are corrected in turn, so only originals are binding.
         let has_originals = sides.iter().all(|side| is_new(side) || side.replacement.is_none());
         match extract.is_release {

@@ -109,7 +109,7 @@ fn saved_faults_end_whenever_rules_5_are_adopted() {
     let adoption = Action::Submit(Transaction::new(Org::Bank.member(Role::Admin), Request::AdoptRules(5)));
     for fault in KnownFault::value_variants() {
         let original = saved(format!("histories/known/{fault}.json"));
-        for position in 0..original.actions.len() {
+        for position in 0..=original.actions.len() {
             let mut history = original.clone();
             history.actions.insert(position, adoption.clone());
             let simulation = replay(&history);

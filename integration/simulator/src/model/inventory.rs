@@ -21,8 +21,8 @@ pub struct Inventory {
     pub before: Agreements,
     /// Each hosted member with each host that it ever had.
     pub hostings: BTreeSet<(Org, Org)>,
-    /// The id and the recipient of each share that no node of its author has signed.
-    pub bare_shares: BTreeSet<(String, Org)>,
+    /// The id and the recipient of each share that no node of its author has signed, with the rules at its commit.
+    pub bare_shares: BTreeMap<(String, Org), u32>,
     /// By the first item of their record.
     pub purges: BTreeMap<usize, Purges>,
 }

@@ -78,8 +78,12 @@ impl Model {
         let share = &operation["custody"]["share"];
         self.inventory.observe_share(share);
         let gateway = origin.signers.first().and_then(|author| self.hosts.get(&author.organisation));
-        if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers)) {
-            self.inventory.bare_shares.extend(read(&share["record"]).zip(read(&share["with"])));
+        if let Some(shared) = read(&share["record"]).zip(read(&share["with"])) {
+            if gateway.is_some_and(|gateway| !gateway.member(Role::Peer).is_among(&origin.signers)) {
+                self.inventory.bare_shares.insert(shared, self.rules);
+            } else {
+                self.inventory.bare_shares.remove(&shared);
+            }
         }
         self.inventory.observe_purge(&operation["custody"]["purge"], self.rules, &self.records);
     }

@@ -70,11 +70,16 @@ impl Durability {
             other.node.sends_contents && members.iter().any(|member| census.is_for(position, *member))
         };
         census.sites.iter().find(|other| is_source(other))?;
-        let is_bare =
-            |member: &Org| census.model.inventory.bare_shares.contains(&(census.item(position).id.clone(), *member));
-        let mut entitled = site.members.iter().filter(|member| census.is_for(position, **member));
-        let cause = entitled.all(is_bare).then_some(KnownFault::ValidatorStripsShare);
-        Some(broken("a content does not come back", position, site, census)?.caused_by(cause, census.model.rules))
+        let violation = broken("a content does not come back", position, site, census)?;
+        let rules_of_bare_share =
+            |member: &Org| census.model.inventory.bare_shares.get(&(census.item(position).id.clone(), *member));
+        let entitled = site.members.iter().filter(|member| census.is_for(position, **member));
+        let rules: Option<Vec<&u32>> = entitled.map(rules_of_bare_share).collect();
+        // Adopting later rules does not bring the signature back.
+        Some(match rules.into_iter().flatten().max() {
+            Some(rules) => violation.caused_by(Some(KnownFault::ValidatorStripsShare), *rules),
+            None => violation,
+        })
     }
 
     pub fn check_action(&mut self, action: &Action, census: &Census<'_>) -> Option<Violation> {

@@ -19,8 +19,9 @@ use super::worker::{DiskError, Worker};
 const BLOCKS_AT_ONCE: u64 = 64;
 /// With so many events, no further block is added to them.
 const EVENTS_AT_ONCE: usize = 16_384;
-/// The progress is written down at least after so many blocks.
-const WRITE_DOWN_EVERY: u64 = 1_024;
+/// The progress is written down at least after so many blocks. A node that starts is not ready before it has searched
+/// the later ones again.
+const WRITE_DOWN_EVERY: u64 = 32;
 
 pub struct SearchProgress {
     pub reached: Height,

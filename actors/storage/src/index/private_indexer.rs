@@ -45,7 +45,9 @@ use crate::{
 
 /// An index of another format is rebuilt.
 const FORMAT: u8 = 2;
-/// Most blocks between two markers, and most records of one step.
+/// Most blocks between two markers. A node that starts is not ready before it has read those after the last one again.
+const MARK_EVERY: u64 = 32;
+/// Most records of one step, and most blocks that the index lacks before it counts as being built.
 const AT_ONCE: usize = 1_024;
 /// Most entries that a purge reads in one step, and most records of one sweep.
 const SWEPT_AT_ONCE: usize = 16_384;
@@ -277,7 +279,7 @@ impl<'a> Writer<'a> {
             let height = self.height.next();
             self.add_block(height)?;
             self.height = height;
-            if height.get().is_multiple_of(AT_ONCE as u64) {
+            if height.get().is_multiple_of(MARK_EVERY) {
                 self.write()?;
             }
             if reported.elapsed() >= PAUSE {

@@ -1,6 +1,6 @@
 //! The index of private records, against a model.
 
-use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
+use std::{collections::BTreeMap, fs, path::Path, sync::Arc, time::Duration};
 
 use minidlt_protocol::{
     genesis::Genesis,
@@ -17,7 +17,7 @@ use minidlt_storage::{
         links::{Direction, LinkQuery},
         records::{AsOf, RecordQuery},
     },
-    vault::{New, Vault, sorted_set::SortedSet},
+    vault::{Event, New, Vault, sorted_set::SortedSet},
 };
 use serde_json::{Value, json};
 use tempfile::tempdir;
@@ -252,4 +252,23 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
     let purge = Purge { record: all[0].id.record, holders: vec![seller] };
     commit(&mut world, Operation::Custody(CustodyChange::Purge(purge).into()));
     assert_eq!(entries(&world), [2, 2, 0]);
+}
+
+#[test]
+fn progress_is_saved_while_blocks_have_no_private_records() {
+    let record_types = serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
+    let genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
+    let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
+    for number in 0..70 {
+        commit(&mut world, Operation::Revise(vec![Edit::create(deal(), content(number, 1))]));
+    }
+    let (vault, indexer) = start(&world, directory.path());
+    // An empty vault would not wait for its index.
+    let id = ContentId { record: Hash::ZERO, root: Hash::ZERO };
+    vault.follow(Default::default(), &Hash::ZERO, &[Event::Held { id, until: None }]).unwrap();
+    assert!(vault.wait_for_index(vault.update_index(), Duration::from_secs(60)));
+    drop((indexer, vault));
+    let marker = SortedSet::open(directory.path()).unwrap().marker().unwrap();
+    let saved = minidlt_protocol::codec::decode::<(u8, u64, Hash, u64)>(&marker, marker.len());
+    assert_eq!(saved.ok().map(|(_, height, ..)| height), Some(64));
 }

@@ -64,7 +64,7 @@ build() (
     cd "$root"
     ensure_build_tools
     if [ ! -x "$minidlt" ]; then
-        say "building, RocksDB included: the first time it takes about 20 minutes on two cores"
+        say "building, RocksDB included: the first time it takes 20 to 40 minutes on two cores"
     fi
     # shellcheck disable=SC2086 # CARGO_FLAGS: more flags for cargo, such as --offline
     build_release ${CARGO_FLAGS:-} -p minidlt

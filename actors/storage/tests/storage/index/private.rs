@@ -258,7 +258,8 @@ fn purge_leaves_a_reader_only_the_values_that_a_former_holder_keeps() {
 fn progress_is_saved_while_blocks_have_no_private_records() {
     let record_types = serde_json::from_value(json!({"deal": {"schema": true, "keyed": rules()}})).unwrap();
     let genesis = Genesis { rules: RulesVersion::FIFTH, record_types, ..support::genesis("test") };
-    let (mut world, directory) = (World::of(Network::of(Arc::new(genesis))), tempdir().unwrap());
+    let mut world = World::of(Network::of(Arc::new(genesis)));
+    let directory = tempdir().unwrap();
     for number in 0..70 {
         commit(&mut world, Operation::Revise(vec![Edit::create(deal(), content(number, 1))]));
     }

@@ -78,13 +78,17 @@ fn ring_settles_and_asset_is_resold_without_showing_others_the_records() {
     });
     cluster.start_all();
     let market = Market(cluster, true);
+    // Only one of the keeper's nodes endorses, and no party need endorse a step. The others fetch after the block.
+    let wait_for_contents = |user| market.run(user, "book check", 0, &[]);
 
     market.load(HARBOUR, "debt", "debt-1,Harbour,Northwind,30 debt-2,Harbour,Northwind,40", 0, &["2 new"]);
     market.load(NORTHWIND, "debt", "debt-3,Northwind,Baltic,70", 0, &["1 new"]);
     market.load(BALTIC, "debt", "debt-4,Baltic,Harbour,70", 0, &["1 new"]);
+    wait_for_contents(DEPOSITORY);
     market.run(DEPOSITORY, "record step debt settled", 0, &[]);
     let debts = market.list("/v1/records/debt?private=true", "records", ["/key", "/content/status"]);
     assert_eq!(debts.matches("settled").count(), 4, "{debts}");
+    wait_for_contents(HARBOUR);
     assert!(!market.run(HARBOUR, "record list debt", 0, &["debt-1", "debt-4"]).contains("debt-3"));
 
     for (user, record_type, row) in [
@@ -92,11 +96,11 @@ fn ring_settles_and_asset_is_resold_without_showing_others_the_records() {
         (HARBOUR, "sale", "{number: S-1, invoice: INV-1@Harbour, from: Harbour, to: Northwind}"),
         (NORTHWIND, "sale", "{number: S-2, invoice: INV-1@Harbour, from: Northwind, to: Baltic}"),
     ] {
-        // This waits until the user's node has followed the last decision.
-        market.run(user, "balance list claims", 0, &[]);
+        wait_for_contents(user);
         fs::write(market.0.directory.path().join("row.json"), yaml(row).to_string()).expect("written");
         market.run(user, &format!("submit row.json --type {record_type}"), 0, &["1 new"]);
     }
+    wait_for_contents(DEPOSITORY);
     assert_eq!(market.holdings("claims"), "Baltic:1");
     assert!(!market.run(NORTHWIND, "record list invoice", 0, &[]).contains("INV-1"));
     for user in [DEPOSITORY, HARBOUR, NORTHWIND, BALTIC] {

@@ -437,7 +437,14 @@ fn from_file(file: &str) -> impl FnOnce(&Path, &mut Command) {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        for child in self.nodes.iter_mut().flatten() {
+        for (i, node) in self.nodes.iter_mut().enumerate() {
+            let Some(child) = node else { continue };
+            // A node that a signal has ended leaves no trace in its log.
+            if std::thread::panicking()
+                && let Ok(Some(status)) = child.try_wait()
+            {
+                eprintln!("--- node {i} had already ended: {status}");
+            }
             // The process may have ended by itself. In both cases it is gone afterwards.
             let _gone_already = child.kill();
             let _reaped = child.wait();

@@ -115,6 +115,27 @@ describe("the pages of records", { skip }, () => {
     assert.equal(await waiting.getByRole("link", { name: number }).count(), 0);
   });
 
+  test("a step that was just taken is not shown on the next screen, however slow the node is", async () => {
+    const number = fresh("S");
+    await mill.records("shipment").load([shipment(number, "Mill", "Bakery", ["F-3"])]);
+    const page = await people.show("baker", "inbox");
+    await part(page, "Next steps").getByRole("link", { name: number }).waitFor();
+    let answer;
+    const answered = new Promise((resolve) => (answer = resolve));
+    await page.route("**/v1/inbox?*", (route) => answered.then(() => route.continue()));
+    const waiting = part(page, "Waiting for you");
+    try {
+      await bakery.records("shipment").set(number, { status: "received" });
+      await people.show("baker", "home");
+      await waiting.locator("ul").waitFor({ state: "attached" });
+      assert.equal(await waiting.getByRole("link", { name: number }).count(), 0);
+    } finally {
+      answer();
+      await page.unrouteAll({ behavior: "wait" });
+    }
+    await waiting.getByRole("link", { name: "Shipment S-3" }).waitFor();
+  });
+
   for (const holders of [undefined, ["Mill", "Bakery"]]) {
     test(`what needs others becomes a proposal, of a ${holders ? "private" : "public"} record`, async () => {
       const number = fresh("S");

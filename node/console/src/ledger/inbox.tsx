@@ -2,7 +2,7 @@
 
 import type { api } from "minidlt/browser";
 import { type ComponentChildren, createContext } from "preact";
-import { useContext, useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
 
 import { type Resource, useLastReady, useLiveResource } from "../ui/load.js";
 import { useBlockFeed } from "./feed.js";
@@ -27,6 +27,14 @@ const InboxContext = createContext<InboxState>({ inbox: { state: "loading" }, ag
 
 export function useInbox(): InboxState {
   return useContext(InboxContext);
+}
+
+/** Fetches the steps when a list of them appears. The earlier answer may have one that the person has just taken. */
+export function useWaitingSteps(): readonly api.WaitingStep[] {
+  const { inbox, again } = useInbox();
+  const [earlier] = useState(inbox);
+  useLayoutEffect(again, []);
+  return inbox.state === "ready" && inbox !== earlier ? inbox.value.steps : [];
 }
 
 /** Unless they are `listed`, records are only counted: a node may log each one that is read. */

@@ -1,7 +1,7 @@
 /** The beginning of the person's inbox. */
 
 import { href } from "../../browser/router.js";
-import { useInbox } from "../../ledger/inbox.js";
+import { useInbox, useWaitingSteps } from "../../ledger/inbox.js";
 import { useProposalResource } from "../../ledger/proposals.js";
 import { useSession } from "../../ledger/session.js";
 import { Mark, ResourceView } from "../../ui/notice.js";
@@ -20,7 +20,7 @@ export function Waiting({ isQuiet }: { readonly isQuiet: boolean }) {
     (end) => ledger.proposalPage({ folder: "asks_you", limit: SHOWN }, end),
     [],
   );
-  const [steps, pager] = usePage(inbox.state === "ready" ? inbox.value.steps : [], PAGE);
+  const [steps, pager] = usePage(useWaitingSteps(), PAGE);
   if (isQuiet && !count) return null;
   return (
     <section class="card" aria-label="Waiting for you">

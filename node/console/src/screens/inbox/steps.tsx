@@ -4,7 +4,7 @@ import { type Fields, type KeyedRecord, type api, visible } from "minidlt/browse
 import { useState } from "preact/hooks";
 
 import { omitted } from "../../formats/json.js";
-import { useInbox } from "../../ledger/inbox.js";
+import { useWaitingSteps } from "../../ledger/inbox.js";
 import { type RecordType, useKnownTypes } from "../../registry/record-types.js";
 import { WithRegistry } from "../../registry/registry.js";
 import { WithVersion, keyRulesOf } from "../../registry/type-versions.js";
@@ -21,10 +21,9 @@ import { useStep } from "./use-step.js";
 const PAGE = 20;
 
 export function Steps() {
-  const { inbox } = useInbox();
+  const all = useWaitingSteps();
   const types = useKnownTypes();
   const [outcome, report] = useState<string>();
-  const all = inbox.state === "ready" ? inbox.value.steps : [];
   return (
     <>
       {outcome && <Notice tone="good">{visible(outcome)}</Notice>}

@@ -146,7 +146,9 @@ impl Replicator {
             let lacking = self.worker.blocking(|worker| worker.count_awaited(COUNTED)).await;
             metrics.private_lacking.set(lacking as i64);
             sleep(COUNT_EVERY).await;
-            if changes.changed().await.is_err() {
+            // The node may recompute an extract before it is ever scheduled, and then the schedule does not change.
+            let pause = if lacking > 0 { ASK_AGAIN } else { MAX_PAUSE };
+            if let Ok(Err(_stopping)) = timeout(pause, changes.changed()).await {
                 return;
             }
         }

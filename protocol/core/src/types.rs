@@ -64,7 +64,7 @@ impl RulesVersion {
     pub const THIRD: Self = Self(3);
     /// Offers can be withdrawn, and a signature covers what a step changes and what a link names.
     pub const FOURTH: Self = Self(4);
-    /// The version of release 0.5.0. It may change until then.
+    /// A record keeps the version of its type that was signed, and a book can have an authority.
     pub const FIFTH: Self = Self(5);
     /// The newest version that this program knows.
     pub const LATEST: Self = Self::FIFTH;

@@ -334,6 +334,18 @@ long_advisories() { integration/advisories.sh || [ "$?" -eq 3 ]; }
 
 long_balances() { TEST_RACE_MOVES=100000 tests --test everyday -- race::balances:: race::keeper::no_ --nocapture; }
 
+# The benchmarks that first load 200,000 trades or a million records. They take as long as all others.
+capacity_tests=(
+    day::day_of_200_000_trades_
+    large_state::
+    moves::million_accounts_
+    private::many_private_records_
+    private::node_with_a_million_
+    questions::
+)
+
+long_capacity() { TEST_LONG=1 tests --test speed -- "${capacity_tests[@]}" --nocapture --test-threads 1; }
+
 long_cargo_install() { integration/cargo-install.sh; }
 
 long_cel() {
@@ -509,10 +521,11 @@ long_workbooks() {
     "$TEST_PYTHON" integration/tests/long/workbooks.py "$CARGO_TARGET_DIR/release/minidlt"
 }
 
+# Skips the benchmarks of the parts `capacity` and `mirror`.
 long_speed() {
     tests --test network -- fairness:: cuts:: --nocapture --test-threads 1
     tests --test everyday -- contract_settles_each_ endorsement_of_a_burst_ hostile_peers:: --nocapture --test-threads 1
-    TEST_LONG=1 tests --test speed -- --nocapture --test-threads 1
+    TEST_LONG=1 tests --test speed -- "${capacity_tests[@]/#/--skip=}" --skip mirror:: --nocapture --test-threads 1
 }
 
 # run_part PART: a part ends at its first failure, and the other parts still run.

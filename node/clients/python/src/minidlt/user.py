@@ -24,6 +24,7 @@ from . import api
 from .errors import BadProof
 from .keys import Key, MissingKey, is_token_uri, passphrase_for, private_key_in, read_key
 from .proofs import Proof
+from .sockets import TlsSocket
 
 _MAX_INTERMEDIATES = 3
 
@@ -138,7 +139,7 @@ class User:
             private_key_in(key, self.passphrase)
             raise
 
-        class Socket(ssl.SSLSocket):
+        class Socket(TlsSocket):
             def do_handshake(self, block: bool = False) -> None:
                 super().do_handshake(block)
                 check(*_verified_chain(self))

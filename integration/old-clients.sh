@@ -214,6 +214,34 @@ third_release() {
     with_network new
 }
 
+# define NAME JSON: sets a type whose key is `number`.
+define() {
+    jq '{schema: {properties: {number: {}, kg: {type: "integer"}, delivery: {}}}, key: ["number"]} * .' <<<"$2" >"$1.json"
+    check approve "$program" record-type set "$1" --from "$1.json"
+}
+
+# deliveries old|new
+deliveries() { python_with "$1" "$root/integration/clients/later_version.py" "$users"; }
+
+# A check of `order` reads `delivery`, so under rules 5 that type has versions, although it has no moves.
+later_version() {
+    local private='"private": {"holders": ["Org01", "Org03"]}'
+    local issue='{"book": "cash", "asset": "EUR", "to": "Org01", "amount": "/kg"}'
+    local link='"references": {"delivery": "delivery"}, "checks": [{"rule": "refs.delivery.kg > 0"}]'
+    new_network "$program" --rules 4
+    echo '{"decimals": 0, "issue": {"organisation": "Org01", "role": "admin"}, "keeper": "Org01"}' >cash.json
+    check approve "$program" book set cash --from cash.json
+    define lot '{}'
+    define delivery "{$private}"
+    define order "{$private, $link, \"moves\": [$issue]}"
+    adopt 5
+    check deliveries old
+    define delivery "{$private, \"schema\": {\"required\": [\"kg\"]}}"
+    check "$program" record-type show delivery --version 1 --as "$users/trader"
+    suite deliveries old
+    suite deliveries new
+}
+
 fourth_release() {
     local libraries
     for libraries in old new; do
@@ -229,6 +257,8 @@ fourth_release() {
         adopt 5
         with_network "$libraries"
     done
+    say "== a private type without moves gets a second version"
+    later_version
     say "== new clients, without a network"
     without_network
 }

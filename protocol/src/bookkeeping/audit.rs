@@ -102,6 +102,8 @@ impl<'a> Bookkeeping<'a> {
                 found: Inspection { registry: Some(registry.clone()), ..inspection },
             };
             inspection = inspector.run(committed, number)?;
+        } else if committed.decision.restatement().is_some() {
+            inspection.registry = Some(registries.at(self.ledger, &store.registry(), version)?);
         }
         let books = Bookkeeping { contents: &|id| contents.content(id), ..*self };
         books.post_inspected(committed, number, &|id| store.is_erased(id), &inspection)
@@ -130,7 +132,7 @@ impl<'a> Bookkeeping<'a> {
         let mut update = BookUpdate::default();
         let mut before = DecisionProgress::default();
         if number > self.position(keeper)?.decisions {
-            update.differences.extend(self.advance(committed, number, &audits, &mut rows)?);
+            update.differences.extend(self.advance(committed, number, &audits, inspection, &mut rows)?);
         } else {
             before = rows.get(&DecisionProgress::key(keeper, number))?;
         }
@@ -182,6 +184,7 @@ impl<'a> Bookkeeping<'a> {
         &CommittedDecision { entry, author, decision, .. }: &CommittedDecision<'_>,
         number: u64,
         audits: &Audits<'_>,
+        inspection: &Inspection,
         rows: &mut Rows<'_>,
     ) -> Result<Option<(Name, Difference)>, StateError> {
         let keeper = &author.organisation;
@@ -192,8 +195,10 @@ impl<'a> Bookkeeping<'a> {
         }
         let Some(restatement) = decision.restatement() else { return Ok(None) };
         note_restatement(rows, &restatement, entry)?;
-        let is_hidden =
-            self.view(restatement.book)? == BookView::Whole && audits.values().any(|audit| audit.is_partial);
+        // It was not owed to an organisation that became a reader later.
+        let registry = inspection.registry.as_deref().unwrap_or(self.registry);
+        let view = Bookkeeping { registry, ..*self }.view(restatement.book)?;
+        let is_hidden = view == BookView::Whole && audits.values().any(|audit| audit.is_partial);
         let difference = Difference::new(entry, restatement.organisation, DifferenceKind::Rules);
         Ok(is_hidden.then(|| (restatement.book.clone(), difference)))
     }

@@ -178,7 +178,11 @@ impl<'a> Pass<'_, 'a> {
             original
         };
         let moves = *found.as_ref().map_or(&draft.extract, |found| &found.extract) != Extract::default();
-        let mut stage = self.stage(roots, &id.record, moves)?;
+        let repeats_root = self.repeats_root(roots, &id.record)?;
+        if repeats_root && moves {
+            self.report(self.committed.entry, book, organisation, DifferenceKind::Balances);
+        }
+        let mut stage = self.stage(&id.record, repeats_root && !moves);
         let mut replacement = None;
         if stage != Stage::Marked {
             replacement = Replacement::read(self.books.ledger, book, organisation, &id.record)?;
@@ -195,8 +199,14 @@ impl<'a> Pass<'_, 'a> {
         if matches!(stage, Stage::Missing | Stage::Queued) {
             stage = found.map_or(Ok(Stage::Missing), |found| self.post(roots, found, replacement))?;
         }
-        let progress =
-            ExtractProgress { book: book.clone(), organisation: organisation.clone(), stage, replacement, missing };
+        let progress = ExtractProgress {
+            book: book.clone(),
+            organisation: organisation.clone(),
+            stage,
+            repeats_root,
+            replacement,
+            missing,
+        };
         summary.lacks_records |= !expected.absent.is_empty();
         summary.is_unchecked |= progress.is_unchecked() || stage == Stage::RootSkipped;
         summary.replacements.extend(replacement);
@@ -288,29 +298,30 @@ impl<'a> Pass<'_, 'a> {
         Ok(extract.map(|extract| Found { extract, secret: content.secret() }))
     }
 
-    /// The stage of an extract before this pass. `moves` says whether it is known to move something.
-    fn stage(&mut self, roots: &ExtractRoots, id: &Hash, moves: bool) -> Result<Stage, StateError> {
+    /// Whether the keeper has repeated the last root of these accounts. Only the first pass can see that root.
+    fn repeats_root(&mut self, roots: &ExtractRoots, id: &Hash) -> Result<bool, StateError> {
         let ExtractRoots { book, organisation, balances, .. } = roots;
-        if let Some(ExtractProgress { stage, .. }) = self.before.extracts.get(id) {
-            if *stage == Stage::Marked && moves {
-                self.report(self.committed.entry, book, organisation, DifferenceKind::Balances);
-            }
-            return Ok(*stage);
+        if let Some(progress) = self.before.extracts.get(id) {
+            return Ok(progress.repeats_root);
         }
         if self.is_release() {
-            return Ok(Stage::Queued);
+            return Ok(false);
         }
         let replace = |accounts: &mut AccountsRow| accounts.root.replace(*balances);
         let last = match self.rows.change(AccountsRow::key(book, organisation), replace)? {
             None => BalanceTree { reader: self.books.books, book, organisation }.root()?,
             known => known,
         };
-        let is_repeated = last == Some(*balances);
-        if is_repeated && moves {
-            self.report(self.committed.entry, book, organisation, DifferenceKind::Balances);
+        Ok(last == Some(*balances))
+    }
+
+    /// The stage of an extract before this pass.
+    fn stage(&self, id: &Hash, looks_like_mark: bool) -> Stage {
+        match self.before.extracts.get(id) {
+            Some(progress) => progress.stage,
+            None if looks_like_mark && self.books.registry.rules >= Restatement::SINCE => Stage::Marked,
+            None => Stage::Queued,
         }
-        let is_marked = self.books.registry.rules >= Restatement::SINCE && is_repeated && !moves;
-        Ok(if is_marked { Stage::Marked } else { Stage::Queued })
     }
 
     /// Posts an extract, unless an earlier one of its accounts is not posted yet.

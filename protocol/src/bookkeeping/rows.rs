@@ -194,6 +194,9 @@ pub(super) struct ExtractProgress {
     pub book: Name,
     pub organisation: Name,
     pub stage: Stage,
+    /// Whether its root of balances is that of the extract before. If so, it must not move anything.
+    #[serde(default)]
+    pub repeats_root: bool,
     pub replacement: Option<Replacement>,
     /// The records that are needed to check it, and are neither here nor purged.
     pub missing: BTreeSet<Hash>,

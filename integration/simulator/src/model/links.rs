@@ -24,6 +24,13 @@ impl Transition<'_> {
         value.is_some() && self.before.is_none_or(|before| before.content.0.get(field) != value)
     }
 
+    /// Whether it gives a reference the name of a cancelled record.
+    pub fn names_cancelled_record(&self, model: &Model) -> bool {
+        let written = self.terms.keyed.references.keys().filter(|field| self.writes(field));
+        let mut targets = written.flat_map(|field| self.targets(field, model));
+        targets.any(|(target, count)| target.revisions[count - 1].is_cancelled)
+    }
+
     /// Whether another keeper has decided a revision of a target for the same block.
     pub fn is_concurrent(&self, target: &Record, revision: &Revision) -> bool {
         let origin = &self.after.origin;

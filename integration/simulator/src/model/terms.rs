@@ -110,6 +110,11 @@ impl<'a> Transition<'a> {
         !self.is_upgrade() && self.step().is_some_and(|step| self.changes().iter().all(|field| is_of(step, field)))
     }
 
+    /// Whether it takes a step that allows no document, and adds one. It is an amendment, too, then.
+    pub fn adds_document_beyond_step(&self) -> bool {
+        self.after.has_documents && self.step().is_some_and(|step| !step.documents)
+    }
+
     /// Whether it is a pure step, and changes no field that a move reads.
     pub fn is_agreed_step(&self) -> bool {
         self.is_pure_step() && !self.changes_moves()
@@ -164,7 +169,7 @@ impl<'a> Transition<'a> {
         let rules = &self.terms.keyed;
         let default = self.default_policy(self.terms);
         let amend = rules.amend.as_ref().unwrap_or(&default);
-        let is_enough = |step: &Step| self.is_pure_step() && (step.documents || !self.after.has_documents);
+        let is_enough = self.is_pure_step() && !self.adds_document_beyond_step();
         match self.step() {
             _ if self.before.is_none() => default,
             _ if self.after.is_cancelled && self.after.has_documents => {
@@ -172,7 +177,7 @@ impl<'a> Transition<'a> {
             }
             _ if self.after.is_cancelled => rules.cancel.as_ref().unwrap_or(amend).clone(),
             Some(step) if step.policy.is_some() || step.is_match => {
-                Policy::All { all: step.policy.iter().chain((!is_enough(step)).then_some(amend)).cloned().collect() }
+                Policy::All { all: step.policy.iter().chain((!is_enough).then_some(amend)).cloned().collect() }
             }
             _ => amend.clone(),
         }

@@ -17,7 +17,7 @@ use crate::{
 pub(super) struct Findings {
     /// What dishonest keepers have accepted since the last check, by the private id of the revision.
     pub new_breaches: Vec<(String, Violation)>,
-    /// The transactions in which the model has found a breach, or that were signed under other definitions.
+    /// The transactions that an honest keeper might have refused.
     doubtful: BTreeSet<String>,
     /// The types with forged rows. The model does not judge their tags and lists of holders.
     forged: BTreeSet<String>,
@@ -31,7 +31,12 @@ impl Findings {
         let Some(custody) = &record.current().private else { return };
         let origin = &record.current().origin;
         let has_changed = model.definitions_since(origin).any(|earlier| *earlier != *origin.definitions);
-        if model.rules > 4 && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder))) {
+        let is_outdated =
+            model.rules > 4 && (has_changed || record.holders().iter().any(|holder| !model.is_member(*holder)));
+        let transition = record.last_transition();
+        // The simulated author adds a document after it has worked out the step's `needs`.
+        let may_have_wrong_needs = transition.adds_document_beyond_step();
+        if is_outdated || may_have_wrong_needs || transition.names_cancelled_record(model) {
             self.doubtful.insert(origin.id.clone());
         }
         for violation in violations {

@@ -26,9 +26,21 @@ impl Transition<'_> {
 
     /// Whether it gives a reference the name of a cancelled record.
     pub fn names_cancelled_record(&self, model: &Model) -> bool {
-        let written = self.terms.keyed.references.keys().filter(|field| self.writes(field));
-        let mut targets = written.flat_map(|field| self.targets(field, model));
+        let mut targets = self.written_references().flat_map(|field| self.targets(field, model));
         targets.any(|(target, count)| target.revisions[count - 1].is_cancelled)
+    }
+
+    /// The reference to which it gives the name of a cancelled record, if the keeper can read that record.
+    pub fn reference_to_cancelled_target(&self, model: &Model) -> Option<&str> {
+        let author = self.after.origin.signers[0].organisation;
+        self.written_references().find(|field| {
+            let is_cancelled = |(target, count): &(&Record, usize)| target.revisions[count - 1].is_cancelled;
+            self.kept_target(field, author, model).is_some() && self.targets(field, model).iter().all(is_cancelled)
+        })
+    }
+
+    fn written_references(&self) -> impl Iterator<Item = &str> {
+        self.terms.keyed.references.keys().map(String::as_str).filter(|field| self.writes(field))
     }
 
     /// Whether another keeper has decided a revision of a target for the same block.

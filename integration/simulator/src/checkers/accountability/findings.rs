@@ -13,6 +13,8 @@ use crate::{
     violation::{Promise, Violation},
 };
 
+const CANCELLED_TARGET: &str = "a new reference names a cancelled record";
+
 #[derive(Clone, Default)]
 pub(super) struct Findings {
     /// What dishonest keepers have accepted since the last check, by the private id of the revision.
@@ -38,6 +40,9 @@ impl Findings {
         let may_have_wrong_needs = transition.adds_document_beyond_step();
         if is_outdated || may_have_wrong_needs || transition.names_cancelled_record(model) {
             self.doubtful.insert(origin.id.clone());
+        }
+        if model.rules > 4 && transition.reference_to_cancelled_target(model).is_some() {
+            self.new_breaches.push((custody.id.clone(), Promise::Consent.violation(CANCELLED_TARGET, &record.name)));
         }
         for violation in violations {
             self.doubtful.insert(origin.id.clone());
@@ -68,7 +73,7 @@ impl Findings {
             let Some(entry) = entries().find(|entry| entry.content.id == *id && auditor.knows(entry)) else { continue };
             // Other breaches may follow from that of an earlier revision.
             let is_found = match breach.summary {
-                UNSIGNED_ISSUE => {
+                UNSIGNED_ISSUE | CANCELLED_TARGET => {
                     report.findings.iter().any(|found| found.transaction.to_string() == entry.transaction)
                 }
                 _ => report.difference.is_some(),
@@ -110,8 +115,9 @@ fn is_listed_with_cause(auditor: &Auditor<'_>, report: &Report, entry: &Entry) -
         let has_cause = match list.reason {
             SkipReason::Joined => entry.previous.iter().any(|previous| !auditor.holds(previous)),
             SkipReason::References if model.rules > 4 => {
-                let record = &model.records[entry.record];
-                let targets = record.last_transition().targets("link", model);
+                let transition = model.records[entry.record].last_transition();
+                let field = transition.reference_to_cancelled_target(model).unwrap_or("link");
+                let targets = transition.targets(field, model);
                 targets.len() != 1 || targets.iter().any(|(target, _)| target.tag.is_some())
             }
             _ => model.rules < 5,

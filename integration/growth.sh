@@ -61,7 +61,7 @@ questions() {
     get "transactions?author=trader@Org01&limit=50" | jq -c .transactions
     if [ "$maker" = "$program" ]; then
         get "records/bench-trade?height=$last&limit=200" | jq -c .records
-        get "records/bench-basket/B-1/links?height=$last" | jq -c .links
+        get "records/bench-basket/T1-00000007/links?height=$last" | jq -c .links
     else
         get "contracts/settlement/state?height=$last" | jq -c .entries
     fi
@@ -78,9 +78,6 @@ start "$maker" '0 1 2 3'
 if [ "$maker" = "$program" ]; then
     load=()
     "$program" bench --network network --keyed --fill "$((size / 5))" --duration 1s >/dev/null
-    # A record with links. The benchmark makes its own only if a block falls into the second that it measures.
-    echo '{"reference": "B-1", "trades": ["T1-00000007", "T1-00000008"]}' |
-        "$program" submit - --format json --type bench-basket "${trader[@]}" >/dev/null
 else
     load=(--contract settlement)
     "$root/integration/contracts/build.sh" modules settlement

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the client tests of a release, unedited, against today's nodes: with its own libraries, and with today's.
 #
+#   integration/old-clients.sh 0.5.0 PROGRAM
 #   integration/old-clients.sh 0.4.0 PROGRAM
 #   integration/old-clients.sh 0.3.0 PROGRAM OLD-PROGRAM
 #   integration/old-clients.sh quick USERS                 a selection from 0.4.0, for the users of a running network
@@ -263,6 +264,30 @@ fourth_release() {
     without_network
 }
 
+# with_clearing old|new
+with_clearing() {
+    with_network "$1"
+    check in_python "$1" clearing.py "$users"
+    suite in_typescript "$1" clearing
+}
+
+fifth_release() {
+    local libraries
+    for libraries in old new; do
+        say "== $libraries clients, rules 5"
+        new_network "$program" --rules 5
+        with_clearing "$libraries"
+        suite in_typescript "$libraries" browser-network
+
+        say "== $libraries clients, after the adoption of rules 6"
+        new_network "$program" --rules 5
+        adopt 6
+        with_clearing "$libraries"
+    done
+    say "== new clients, without a network"
+    without_network
+}
+
 selection() {
     local libraries
     for libraries in old new; do
@@ -274,8 +299,9 @@ selection() {
 case "${1:-} $#" in
     "0.3.0 3") commit=0556a389 program="$(realpath "$2")" old_program="$(realpath "$3")" ;;
     "0.4.0 2") commit=cb2b8ab0 program="$(realpath "$2")" ;;
+    "0.5.0 2") commit=522688c1 program="$(realpath "$2")" ;;
     "quick 2") commit=cb2b8ab0 given_users="$(realpath "$2")" ;;
-    *) EXIT_CODE=2 die "usage: $0 0.4.0 PROGRAM | 0.3.0 PROGRAM OLD-PROGRAM | quick USERS" ;;
+    *) EXIT_CODE=2 die "usage: $0 0.5.0 PROGRAM | 0.4.0 PROGRAM | 0.3.0 PROGRAM OLD-PROGRAM | quick USERS" ;;
 esac
 work="$(mktemp -d)"
 users="${given_users:-$work/network/users}"
@@ -286,6 +312,7 @@ echo '{"schema": {}, "key": ["number"]}' >type.json
 case "$1" in
     0.3.0) third_release ;;
     0.4.0) fourth_release ;;
+    0.5.0) fifth_release ;;
     quick) selection ;;
 esac
 # The everyday tests compile and run today's copy.

@@ -16,6 +16,9 @@ pub const NODES: usize = 4;
 /// The genesis contains the nodes' ports, so they cannot be changed.
 const BASE_PORT: u16 = 7401;
 
+/// The variable that tells a test's second process which release it has.
+const CHOSEN: &str = "TEST_RELEASE";
+
 pub fn directory() -> PathBuf {
     root().join("integration/data/released")
 }
@@ -35,12 +38,16 @@ pub fn unpack(commit: &str) -> Cluster {
     Cluster::unpack(&directory().join(format!("{commit}.tar.gz")), NODES, BASE_PORT)
 }
 
+/// The commit whose network this process tests, within [`with_each`].
+pub fn chosen() -> Option<String> {
+    env::var(CHOSEN).ok()
+}
+
 /// Runs the test with this `name` on the network of each release, two days after that was made. Its proposals, terms and
 /// certificates all end some day, so the test starts itself again under a shifted clock, which nodes and commands inherit.
 pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Send) {
-    const CHOSEN: &str = "TEST_RELEASE";
     const TWO_DAYS_MILLIS: u64 = 48 * 3_600_000;
-    if let Ok(commit) = env::var(CHOSEN) {
+    if let Some(commit) = chosen() {
         return alone(|| test(unpack(&commit)));
     }
     for commit in commits {
@@ -48,7 +55,12 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
         let seconds = (then.millis().cast_signed() - now().millis().cast_signed()) / 1_000;
         let mut again = Command::new("faketime");
         again.args(["-m", "-f", &format!("{seconds:+}")]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-        again.arg(env::current_exe().expect("this program")).args(["--exact", name, "--nocapture"]);
+        again.arg(env::current_exe().expect("this program")).args([
+            "--exact",
+            name,
+            "--nocapture",
+            "--include-ignored",
+        ]);
         let said = run(again.env(CHOSEN, commit).env(BUILT_VARIABLE, built()));
         assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
         println!("release {commit}: {said}");

@@ -1,18 +1,18 @@
-//! The `--json` answers of release 0.4.0 about its network, for the commands that the network's own `questions` leave out.
-//! To record them, run this test with the release's program, and `TEST_RECORD` set to a directory.
+//! The `--json` answers of the releases from 0.4.0 on about their networks, for the commands that a network's own `questions` leave out.
+//! To record them, run this test with the release's program, and `TEST_RECORD` set to the release's directory.
 
 use std::{env, fs, path::Path, time::Duration};
 
 use minidlt_integration::{
     Cluster, Foreground, program,
-    released::{directory, with_each},
+    released::{chosen, directory, with_each},
     until,
 };
 use serde_json::{Value, json};
 
 use super::third::minidlt;
 
-const COMMIT: &str = "cb2b8ab0";
+const COMMITS: [&str; 2] = ["cb2b8ab0", "522688c1"];
 const FILE: &str = "answers.jsonl";
 const QUERIES: [&str; 12] = [
     "record show lot L-0042",
@@ -78,15 +78,16 @@ fn difference(recorded: &Value, today: Option<&Value>, place: &str) -> Option<St
 
 #[test]
 fn commands_give_the_recorded_json() {
-    with_each(&[COMMIT.into()], "released::answers::commands_give_the_recorded_json", |mut cluster| {
+    with_each(&COMMITS.map(String::from), "released::answers::commands_give_the_recorded_json", |mut cluster| {
         cluster.start_all();
         cluster.wait_agreed();
-        if let Some(place) = env::var_os("TEST_RECORD") {
+        let commit = chosen().expect("the release of this network");
+        if let Some(place) = env::var_os("TEST_RECORD").filter(|place| Path::new(place).ends_with(&commit)) {
             let commands = QUERIES.into_iter().chain(STREAMS).chain(REPORTS);
             let lines = Vec::from_iter(commands.map(|command| json!([command, answer(&cluster, command)]).to_string()));
             fs::write(Path::new(&place).join(FILE), lines.join("\n") + "\n").expect("written");
         }
-        for line in fs::read_to_string(directory().join(COMMIT).join(FILE)).expect("the answers").lines() {
+        for line in fs::read_to_string(directory().join(&commit).join(FILE)).expect("the answers").lines() {
             let (command, recorded): (String, Value) = serde_json::from_str(line).expect("a command and its answer");
             let compare = || difference(&recorded, Some(&answer(&cluster, &command)), &format!("{command}: "));
             match compare() {

@@ -13,12 +13,13 @@ pub fn is_in(cluster: &Cluster) -> bool {
     cluster.network().join("questions").exists()
 }
 
-fn rows(json_lines: &str) -> Vec<Value> {
-    json_lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+/// The values of an answer. `book show` and `record-type show` print theirs on several lines.
+pub fn rows(answer: &str) -> Vec<Value> {
+    serde_json::Deserializer::from_str(answer).into_iter().map(|row| row.expect("JSON")).collect()
 }
 
 /// Later releases may add fields to a row, but neither change nor remove one.
-fn assert_same_rows(cluster: &Cluster, name: &str, answer: &str) {
+pub fn assert_same_rows(cluster: &Cluster, name: &str, answer: &str) {
     let recorded = rows(&expected(cluster, &format!("{name}.jsonl")));
     let today = rows(answer);
     assert_eq!(today.len(), recorded.len(), "{name}: {answer}");
@@ -73,7 +74,7 @@ pub fn continues(cluster: &Cluster) {
     deals_are_settled(cluster);
 }
 
-fn balance(cluster: &Cluster, user: &str, book: &str, account: &str) -> Value {
+pub fn balance(cluster: &Cluster, user: &str, book: &str, account: &str) -> Value {
     let balances = rows(&minidlt(cluster, &format!("balance list {book} --json --as users/{user}")));
     balances.iter().find(|row| row["account"] == account).expect("the account is listed")["balance"].clone()
 }

@@ -2,6 +2,7 @@
 //! continue the network.
 
 mod answers;
+mod fifth;
 mod fourth;
 mod third;
 
@@ -253,7 +254,8 @@ fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
     // Only these have an archive.
-    let releases = if figures::is_long() { commits() } else { vec!["0556a389".to_owned(), "cb2b8ab0".to_owned()] };
+    let releases =
+        if figures::is_long() { commits() } else { ["0556a389", "cb2b8ab0", "522688c1"].map(String::from).to_vec() };
     with_each(&releases, "released::released_network_is_restored_and_fetched", |mut cluster| {
         let data = |node: usize| cluster.node(node).join("data");
         fs::rename(data(RESTORED).join("ledger"), cluster.directory.path().join("ledger")).expect("it is moved away");
@@ -308,9 +310,16 @@ fn released_network_is_opened_and_continues() {
             fourth::gives_the_same_answers(&cluster);
             fourth::has_the_same_views(&cluster);
         }
+        if fifth::is_in(&cluster) {
+            fifth::proves_offline(&cluster);
+            fifth::has_the_same_views(&cluster);
+        }
         memory.add(adopts_new_rules(&cluster));
         if fourth::is_in(&cluster) {
             fourth::continues(&cluster);
+        }
+        if fifth::is_in(&cluster) {
+            fifth::continues(&cluster);
         }
         if third::is_in(&cluster) {
             third::continues(&cluster);

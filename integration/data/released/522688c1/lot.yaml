@@ -1,0 +1,4 @@
+schema: {type: object}
+key: [number]
+fixed: [kg]
+moves: [{book: stock, to: /producer, amount: /kg}]

@@ -1,0 +1,3 @@
+decimals: 0
+issue: {organisation: Alpha, role: admin}
+assets: lot

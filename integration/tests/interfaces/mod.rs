@@ -7,6 +7,7 @@
 mod api;
 mod clients;
 mod commands;
+mod phrases;
 mod rust;
 
 use std::{

@@ -298,6 +298,26 @@ mod tests {
         assert_eq!(Vec::from_iter(CAUSES.concat().into_iter().map(read)), Vec::from_iter(pinned.split(' ')));
     }
 
+    /// Results hold these texts, or codes that are found by them. Even their order counts, because the first fit is taken.
+    #[test]
+    fn messages_of_released_rules_are_unchanged() {
+        let mut today = Vec::new();
+        for (templates, frame, _) in GROUPS {
+            today.push(format!("[{frame}]"));
+            today.extend(templates.iter().map(|(code, text)| format!("{code}: {text}")));
+        }
+        for (heading, texts) in [("causes", &all_causes()[..]), ("terms", TERMS), ("empty lists", &PROSE)] {
+            today.push(format!("[{heading}]"));
+            today.extend(texts.iter().map(|(code, text)| format!("{code}: {text}")));
+        }
+
+        // New rules may add messages between the released ones.
+        let mut rest = today.iter();
+        for pinned in include_str!("../tests/frozen/messages.txt").lines() {
+            assert!(rest.any(|line| line == pinned), "old blocks would get other results; restore: {pinned}");
+        }
+    }
+
     #[test]
     fn every_message_is_read_back_as_its_code_and_values() {
         for (templates, frame, _) in GROUPS {

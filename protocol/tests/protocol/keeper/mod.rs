@@ -12,7 +12,7 @@ use minidlt_protocol::{
     block::{CertifiedBlock, SharedTransaction},
     bookkeeping::{
         BookView,
-        DifferenceKind::{Balances, Movements},
+        DifferenceKind::{Balances, Movements, Rules},
     },
     books::{BalanceId, BalanceOpening, BalanceTree},
     codec,
@@ -162,6 +162,23 @@ fn pool_gives_a_decision_only_with_its_transactions() {
     assert_eq!(picked(&pool).1, [plain.id]);
     pool.drop_stale_decisions(now);
     assert_eq!(pool.len(), 3);
+}
+
+#[test]
+fn accepted_overdraft_is_found_by_the_payer_and_the_reader() {
+    let mut depot = Depot::new();
+    let honest = depot.nodes[KEEPER].clone();
+    // The keeper decides with books from before the seller had spent its money.
+    let spent = pay(&mut depot, "A", 100);
+    depot.settle(&[spent]);
+    let again = [pay(&mut depot, "B", 100)];
+    let real = depot.nodes[KEEPER].books.clone();
+    let stale = honest.books.into_iter().filter(|(key, _)| key.starts_with(b"record/"));
+    depot.nodes[KEEPER].books.extend(stale);
+    let decision = depot.decide(&again);
+    depot.nodes[KEEPER].books = real;
+    assert_eq!(depot.commit(decision, &again), ["ok"]);
+    assert_eq!(depot.differences("cash"), [Some(Rules), None, Some(Rules), Some(Rules)]);
 }
 
 #[test]

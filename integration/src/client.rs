@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use openssl::ssl::{SslConnector, SslFiletype, SslMethod, SslStream, SslVersion};
+use openssl::ssl::{Ssl, SslContext, SslFiletype, SslMethod, SslStream, SslVerifyMode, SslVersion};
 
 use crate::{Cluster, PATIENCE, http::read_answer};
 
@@ -86,13 +86,21 @@ impl Client {
     }
 
     /// Reads the certificates as they are now: a test may have replaced them.
-    fn connector(&self) -> io::Result<SslConnector> {
-        let mut builder = SslConnector::builder(SslMethod::tls_client())?;
+    fn session(&self) -> io::Result<Ssl> {
+        // `SslConnector` would also parse and trust the CAs of the system.
+        let mut builder = SslContext::builder(SslMethod::tls_client())?;
+        builder.set_verify(SslVerifyMode::PEER);
         builder.set_min_proto_version(Some(SslVersion::TLS1_3))?;
         builder.set_ca_file(&self.authorities)?;
         builder.set_certificate_chain_file(self.user.join("tls.crt"))?;
         builder.set_private_key_file(self.user.join("tls.key"), SslFiletype::PEM)?;
-        Ok(builder.build())
+
+        let mut session = Ssl::new(&builder.build())?;
+        match self.host.parse() {
+            Ok(address) => session.param_mut().set_ip(address)?,
+            Err(_) => session.param_mut().set_host(&self.host)?,
+        }
+        Ok(session)
     }
 
     fn connect(&self) -> io::Result<BufReader<SslStream<TcpStream>>> {
@@ -100,6 +108,6 @@ impl Client {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(self.connect_within))?;
         stream.set_write_timeout(Some(self.connect_within))?;
-        self.connector()?.connect(&self.host, stream).map(BufReader::new).map_err(io::Error::other)
+        self.session()?.connect(stream).map(BufReader::new).map_err(io::Error::other)
     }
 }

@@ -85,6 +85,7 @@ mod service;
 mod sheets;
 mod start_up;
 mod statements;
+mod system_cas;
 mod terminal;
 mod type_versions;
 mod unseen_authority;

@@ -14,12 +14,10 @@ use minidlt_client_base::{
     ClientError, files,
     time::{now, seconds_ahead},
 };
-use openssl::{
-    ssl::{SslConnector, SslMethod},
-    x509::{
-        X509,
-        store::{X509Store, X509StoreBuilder},
-    },
+use minidlt_proxy::{TlsConnector, http::Timeouts};
+use openssl::x509::{
+    X509,
+    store::{X509Store, X509StoreBuilder},
 };
 use tokio::time::timeout;
 
@@ -41,7 +39,7 @@ const MAX_CA_BYTES: usize = 1 << 20;
 
 pub struct Endpoint {
     http: RefCell<Client>,
-    tls: SslConnector,
+    tls: TlsConnector,
     url: Uri,
     secrets: Secrets,
     headers: Headers,
@@ -57,9 +55,10 @@ pub enum Answer {
 
 impl Endpoint {
     pub fn new(Settings { url, secrets, headers, ca, timeout, .. }: &Settings) -> Result<Self, ClientError> {
-        let mut tls = SslConnector::builder(SslMethod::tls_client())?;
-        if let Some(ca) = ca {
-            tls.set_cert_store(authorities(ca)?);
+        let mut tls = TlsConnector::builder()?;
+        match ca {
+            Some(ca) => tls.set_cert_store(authorities(ca)?),
+            None => tls.set_default_verify_paths()?,
         }
         let tls = tls.build();
         let http = RefCell::new(client(&tls, *timeout));
@@ -117,9 +116,8 @@ fn setback(status: StatusCode, advice: &str, wait: Duration) -> TransientError {
     TransientError { why: format!("it answers {}{advice}", status.as_u16()), wait }
 }
 
-fn client(tls: &SslConnector, timeout: Duration) -> Client {
-    let connector = minidlt_proxy::connector().openssl(tls.clone()).timeout(timeout).handshake_timeout(timeout);
-    Client::builder().connector(connector).disable_timeout().disable_redirects().finish()
+fn client(tls: &TlsConnector, timeout: Duration) -> Client {
+    minidlt_proxy::http::client(tls.clone(), Timeouts { connect: timeout, answer: None })
 }
 
 fn authorities(path: &Path) -> Result<X509Store, ClientError> {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use awc::{
-    Client, Connector,
+    Client,
     error::{WsClientError, WsProtocolError},
     ws::{CloseCode, Frame, Message},
 };
@@ -35,9 +35,7 @@ impl<T> Socket for T where
 }
 
 fn client(node: &Node, who: &str) -> Client {
-    let connector = node.connector(Some(&node.network.paper(who, "Org01"))).build();
-    let connector = Connector::new().openssl(connector);
-    Client::builder().connector(connector).finish()
+    node.client_with(Some(&node.network.paper(who, "Org01")))
 }
 
 pub async fn try_watch(node: &Node, query: &str) -> Result<impl Socket + use<>, WsClientError> {

@@ -10,7 +10,7 @@ use std::{
 
 use actix::{Actor, Addr, Context, Handler, MessageResult};
 use awc::{
-    Client, ClientResponse, Connector,
+    Client, ClientResponse,
     http::{Method, StatusCode},
 };
 use minidlt_api::{
@@ -26,6 +26,7 @@ use minidlt_protocol::{
     transaction::{Refusal, Transaction},
     types::{Hash, Height, Round, Timestamp},
 };
+use minidlt_proxy::{TlsConnector, TlsConnectorBuilder, http::Timeouts};
 use minidlt_services::{
     members::Members,
     messages::{
@@ -48,7 +49,6 @@ use minidlt_storage::{
     proposals::ProposalStore,
     vault::{self, Vault},
 };
-use openssl::ssl::{SslConnector, SslMethod};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::sync::{Notify, watch};
@@ -444,8 +444,8 @@ impl Node {
         format!("https://localhost:{}{path}", self.running.address.port())
     }
 
-    pub fn connector(&self, paper: Option<&Paper>) -> openssl::ssl::SslConnectorBuilder {
-        let mut builder = SslConnector::builder(SslMethod::tls_client()).unwrap();
+    pub fn connector(&self, paper: Option<&Paper>) -> TlsConnectorBuilder {
+        let mut builder = TlsConnector::builder().unwrap();
         builder.cert_store_mut().add_cert(self.network.authorities["Org01"].certificate.clone()).unwrap();
         if let Some(Paper { certificate, key }) = paper {
             builder.set_certificate(certificate).unwrap();
@@ -455,8 +455,8 @@ impl Node {
     }
 
     pub fn client_with(&self, paper: Option<&Paper>) -> Client {
-        let connector = Connector::new().openssl(self.connector(paper).build());
-        Client::builder().connector(connector).timeout(Duration::from_secs(20)).finish()
+        let timeouts = Timeouts { connect: Duration::from_secs(5), answer: Some(Duration::from_secs(20)) };
+        minidlt_proxy::http::client(self.connector(paper).build(), timeouts)
     }
 
     /// A client with a valid certificate.

@@ -10,7 +10,7 @@ use std::{
 use awc::http::Method;
 use minidlt_api::Limits;
 use minidlt_protocol::codec;
-use openssl::ssl::SslConnector;
+use minidlt_proxy::TlsConnector;
 use serde_json::Value;
 
 use super::{
@@ -183,7 +183,7 @@ fn sequence(node: &Node, random: &mut Random, nonce: &mut u64) -> Sequence {
 }
 
 /// Sends the sequence, and reads responses until the server closes the connection.
-fn talk(connector: &SslConnector, address: SocketAddr, sequence: &Sequence) -> Vec<u8> {
+fn talk(connector: &TlsConnector, address: SocketAddr, sequence: &Sequence) -> Vec<u8> {
     let tcp = TcpStream::connect(address).unwrap();
     tcp.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
     let mut stream = connector.connect("localhost", tcp).unwrap();

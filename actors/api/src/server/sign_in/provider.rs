@@ -8,7 +8,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use awc::http::header::USER_AGENT;
 use minidlt_protocol::types::Timestamp;
+use minidlt_proxy::{TlsConnector, http::Timeouts};
 use minidlt_services::{log_limit::LogLimit, logins::Credential};
 use openidconnect::{
     AdditionalProviderMetadata, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken,
@@ -21,6 +23,7 @@ use openidconnect::{
     },
     url::Url,
 };
+use openssl::error::ErrorStack;
 use serde::{Deserialize, Serialize};
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -288,14 +291,14 @@ fn secrets(state: &str, challenges: &Challenges) -> (PkceCodeVerifier, Nonce) {
 }
 
 thread_local! {
-    // HTTP/2 would use h2 0.3, which gets no more fixes.
-    static HTTP: awc::Client = awc::Client::builder()
-        .connector(minidlt_proxy::connector())
-        .add_default_header((awc::http::header::USER_AGENT, minidlt_proxy::USER_AGENT))
-        .disable_redirects()
-        .disable_timeout()
-        .max_http_version(awc::http::Version::HTTP_11)
-        .finish();
+    static HTTP: Result<awc::Client, ErrorStack> = http_client();
+}
+
+/// A client that trusts the CAs of the system.
+fn http_client() -> Result<awc::Client, ErrorStack> {
+    let mut tls = TlsConnector::builder()?;
+    tls.set_default_verify_paths()?;
+    Ok(minidlt_proxy::http::client(tls.build(), Timeouts { connect: PROVIDER_TIME, answer: None }))
 }
 
 async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
@@ -306,7 +309,8 @@ async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
         return Err(io::Error::other(format!("it names {url}, which lacks https")));
     }
     let method = head.method.as_str().parse().map_err(|error| failed(&error))?;
-    let request = HTTP.with(|http| http.request(method, url)).force_close();
+    let http = HTTP.with(Clone::clone)?;
+    let request = http.request(method, url).force_close().insert_header((USER_AGENT, minidlt_proxy::USER_AGENT));
     let headers = head.headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
     let request = headers.fold(request, awc::ClientRequest::append_header);
     let exchange = async {

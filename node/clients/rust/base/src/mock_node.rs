@@ -12,7 +12,8 @@ use minidlt_config::{
     user::{self, USER_FILE, UserFile, UserSettings},
 };
 use minidlt_protocol::registry::{Organisation, Role, User};
-use openssl::ssl::{SslAcceptor, SslAcceptorBuilder, SslConnector, SslMethod, SslVerifyMode};
+use minidlt_proxy::TlsConnector;
+use openssl::ssl::{SslAcceptor, SslAcceptorBuilder, SslMethod, SslVerifyMode};
 use tempfile::TempDir;
 
 use crate::fixture::genesis;
@@ -26,7 +27,7 @@ pub fn acceptor() -> SslAcceptorBuilder {
 
 /// A client for what listens at this port of this machine.
 pub fn node_at(port: u16) -> NodeClient {
-    let mut connector = SslConnector::builder(SslMethod::tls_client()).unwrap();
+    let mut connector = TlsConnector::builder().unwrap();
     connector.set_verify(SslVerifyMode::NONE);
     NodeClient::new(format!("https://127.0.0.1:{port}").parse().unwrap(), move || Ok(http_client(connector.build())))
 }

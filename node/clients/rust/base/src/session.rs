@@ -24,7 +24,7 @@ use crate::{
     lineage,
     notices::{Notice, Notices},
     transport::{
-        node::{NodeClient, UserOrganisation, http_client, proxied_http_client},
+        node::{NodeClient, UserOrganisation, http_client},
         tls::Tls,
         url::NodeUrl,
         verdict::Verdict,
@@ -270,10 +270,10 @@ impl Session {
 
 /// Each node has a client of its own, so that a refused certificate is reported for the right node.
 fn connect(tls: &Rc<Tls>, url: NodeUrl) -> Result<NodeClient, ClientError> {
+    url.check_proxy()?;
     let verdict = Verdict::default();
     let (tls, at, seen) = (tls.clone(), url.clone(), verdict.clone());
-    let client = if url.is_proxied()? { proxied_http_client } else { http_client };
-    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(client)).with_verdict(verdict))
+    Ok(NodeClient::new(url, move || tls.connector(&at, seen).map(http_client)).with_verdict(verdict))
 }
 
 #[cfg(test)]

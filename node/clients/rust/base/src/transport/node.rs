@@ -8,7 +8,7 @@ use std::{
 };
 
 use awc::{
-    Client, ClientRequest, ClientResponse, Connector,
+    Client, ClientRequest, ClientResponse,
     error::PayloadError,
     http::{
         StatusCode,
@@ -20,9 +20,12 @@ use minidlt_protocol::{
     genesis::Genesis,
     types::{Identity, Name},
 };
-use minidlt_proxy::TUNNEL_TIMEOUT;
+use minidlt_proxy::{
+    TlsConnector,
+    http::{self, Timeouts},
+};
 use minidlt_wire::{Problem, Status, limits::BLOCKS_ANSWER_BYTES};
-use openssl::{error::ErrorStack, ssl::SslConnector};
+use openssl::error::ErrorStack;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
@@ -46,16 +49,8 @@ const MAX_ANSWER_BYTES: usize = BLOCKS_ANSWER_BYTES;
 const ANOTHER_PORT: &str =
     "no API answers there; use the port of `api_listen` in the node's config.yaml, by default 3401";
 
-pub fn http_client(tls: SslConnector) -> Client {
-    let connector = Connector::new().openssl(tls).timeout(CONNECT_TIMEOUT);
-    Client::builder().connector(connector).timeout(ANSWER_TIMEOUT).disable_redirects().finish()
-}
-
-/// The same, for a node behind a proxy.
-pub fn proxied_http_client(tls: SslConnector) -> Client {
-    // The tunnel's own limit comes first, because its error names the proxy.
-    let connector = minidlt_proxy::connector().openssl(tls).timeout(TUNNEL_TIMEOUT + CONNECT_TIMEOUT);
-    Client::builder().connector(connector).timeout(ANSWER_TIMEOUT).disable_redirects().finish()
+pub fn http_client(tls: TlsConnector) -> Client {
+    http::client(tls, Timeouts { connect: CONNECT_TIMEOUT, answer: Some(ANSWER_TIMEOUT) })
 }
 
 type HttpClient = Result<Client, ErrorStack>;

@@ -18,10 +18,11 @@ use minidlt_config::{
     user::UserSettings,
 };
 use minidlt_protocol::{registry::Registry, types::Name};
+use minidlt_proxy::TlsConnector;
 use openssl::{
     error::ErrorStack,
     pkey::{PKey, Private},
-    ssl::{SslConnector, SslMethod, SslVerifyMode, SslVersion},
+    ssl::{SslVerifyMode, SslVersion},
     x509::{
         X509, X509StoreContextRef, X509VerifyResult,
         store::{X509Store, X509StoreBuilder},
@@ -104,13 +105,12 @@ impl Tls {
 
     /// A connector for the node at this URL. `verdict` receives the reason if a handshake fails because of the node's
     /// certificate.
-    pub fn connector(&self, url: &NodeUrl, verdict: Verdict) -> Result<SslConnector, ErrorStack> {
-        let mut builder = SslConnector::builder(SslMethod::tls_client())?;
+    pub fn connector(&self, url: &NodeUrl, verdict: Verdict) -> Result<TlsConnector, ErrorStack> {
+        let mut builder = TlsConnector::builder()?;
         builder.set_min_proto_version(Some(SslVersion::TLS1_3))?;
         builder.set_certificate(&self.certificate.leaf)?;
         self.certificate.intermediates.iter().try_for_each(|one| builder.add_extra_chain_cert(one.clone()))?;
         builder.set_private_key(&self.key)?;
-        // Replaces the system's CAs, which a new builder trusts.
         builder.set_cert_store(self.trust.store()?);
         // The HTTP client passes an IPv6 address as a host name in brackets, which no certificate has.
         let address = ipv6_of(url);

@@ -16,11 +16,11 @@ use crate::error::ClientError;
 pub struct NodeUrl(Rc<str>);
 
 impl NodeUrl {
-    /// Whether the environment names a proxy for this node.
-    pub(crate) fn is_proxied(&self) -> Result<bool, ClientError> {
+    /// Fails if the environment names a proxy for this node in a wrong form.
+    pub(crate) fn check_proxy(&self) -> Result<(), ClientError> {
         let uri: Uri = self.0.parse().map_err(|_| ClientError::Url(self.to_string()))?;
         let proxy = Proxy::of(uri.host().unwrap_or_default(), uri.port_u16().unwrap_or_default());
-        Ok(proxy.map_err(|error| ClientError::Usage(error.to_string()))?.is_some())
+        proxy.map(drop).map_err(|error| ClientError::Usage(error.to_string()))
     }
 }
 

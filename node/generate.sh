@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes all files that are generated from the source. integration/test.sh fails if one of them is not up to date.
+# Writes all files that are generated from the source. integration/test.sh or its `lint` fails if one is not up to date.
 #
 #   node/generate.sh [PART…]    only these parts, in this order
 set -euo pipefail
@@ -13,7 +13,7 @@ cd "$root"
 generate_reference() {
     ensure_build_tools
     # shellcheck disable=SC2086 # flags, one a word
-    UPDATE_EXPECT=1 cargo test --quiet --release --locked --workspace --lib --bins --test description ${CARGO_FLAGS:-} generated_
+    UPDATE_EXPECT=1 cargo test --quiet --locked --workspace --lib --bins --test description ${CARGO_FLAGS:-} generated_
 }
 
 # The verifier and the reader, as WebAssembly.

@@ -5,9 +5,12 @@ set -euo pipefail
 
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 root="$(dirname "$here")"
+# The README of release 0.5.0 had users put this program on their PATH.
+released_path="$(realpath -ms -- "${CARGO_TARGET_DIR:-$HOME/.cache/minidlt/target}")/release/minidlt"
 # shellcheck source=node/setup.sh
 . "$here/setup.sh"
-minidlt="$CARGO_TARGET_DIR/release/minidlt"
+development="$CARGO_TARGET_DIR/debug/minidlt"
+optimised="$CARGO_TARGET_DIR/release/minidlt"
 
 MAX_NODES=100
 # The highest port from which a node has room for its three ports.
@@ -17,7 +20,7 @@ STOP_SECONDS=30
 
 usage() {
     cat <<'TEXT'
-node/launch.sh N [--data FILE] [--dir DIR] [--consensus bft|full-consent] [--base-port PORT] [--detach]
+node/launch.sh N [--data FILE] [--dir DIR] [--consensus bft|full-consent] [--base-port PORT] [--detach] [--release]
 node/launch.sh stop [--dir DIR]
 
   N            how many nodes, one an organisation: 1 to 100
@@ -26,6 +29,7 @@ node/launch.sh stop [--dir DIR]
   --consensus  what counts as agreement in a new network (bft unless given)
   --base-port  where the ports of a new network begin, ten a node (3401 unless given): for two side by side
   --detach     leave the nodes running; 'node/launch.sh stop' ends them
+  --release    use the optimised build: it runs several times as fast, and takes three times as long to compile
 
 Ctrl-C stops all nodes that it started. It can be run from any directory.
 Exit codes: 0 done, 1 failed, 2 wrong usage, 130 ended by Ctrl-C (129: by SIGHUP, 143: by SIGTERM).
@@ -34,7 +38,7 @@ TEXT
 
 misuse() { EXIT_CODE=2 die "$*; see node/launch.sh --help"; }
 
-what="" dir="$root/network" data="" consensus="" base_port="" detach=""
+what="" dir="$root/network" data="" consensus="" base_port="" detach="" release=""
 while [ $# -gt 0 ]; do
     case "$1" in
         -h | --help | help) usage && exit 0 ;;
@@ -46,6 +50,7 @@ while [ $# -gt 0 ]; do
         --consensus) consensus="$2" && shift 2 ;;
         --base-port) base_port="$2" && shift 2 ;;
         --detach) detach=yes && shift ;;
+        --release) release=yes && shift ;;
         -*) misuse "$1 is not known" ;;
         *)
             [ -z "$what" ] || misuse "'$1' is one too many after '$what'"
@@ -55,20 +60,47 @@ while [ $# -gt 0 ]; do
 done
 [ -n "$what" ] || misuse "say how many nodes, or stop"
 dir="$(realpath -m -- "$dir")"
+minidlt="$development"
+[ -z "$release" ] || minidlt="$optimised"
 
 # demo ARGUMENT…: replaces this script by `minidlt demo` on this network. Its messages name this script.
 demo() { exec "$minidlt" demo --run-by node/launch.sh --dir "$dir" "$@"; }
 
 # In a subshell: rustup chooses the toolchain by the directory, and --data is relative to the caller's.
+# shellcheck disable=SC2086 # CARGO_FLAGS: more flags for cargo, such as --offline
 build() (
     cd "$root"
     ensure_build_tools
-    if [ ! -x "$minidlt" ]; then
-        say "building, RocksDB included: the first time it takes 20 to 40 minutes on two cores"
+    if [ -n "$release" ]; then
+        say "using the optimised build; on two cores, it first compiles for about half an hour"
+        cargo_build ${CARGO_FLAGS:-} --release -p minidlt
+    else
+        say "using the development build; on two cores, it first compiles for about ten minutes"
+        # All crates, so that `cargo build` has nothing left to do.
+        cargo_build ${CARGO_FLAGS:-}
     fi
-    # shellcheck disable=SC2086 # CARGO_FLAGS: more flags for cargo, such as --offline
-    build_release ${CARGO_FLAGS:-} -p minidlt
 )
+
+# optimised_is_current: whether that program is there, and no source has changed since. Cargo lists them beside it.
+optimised_is_current() {
+    local words source
+    [[ -f "$optimised" && ! -L "$optimised" && -f "$optimised.d" ]] || return 1
+    # shellcheck disable=SC2162 # a backslash escapes a space there
+    read -a words <"$optimised.d"
+    for source in "${words[@]:1}" "$root/Cargo.toml" "$root/Cargo.lock"; do
+        [[ -e "$source" && ! "$source" -nt "$optimised" ]] || return 1
+    done
+}
+
+# link_released_path: leaves a current program where users of release 0.5.0 look for it.
+link_released_path() {
+    local program="$development"
+    if [ -n "$release" ] || optimised_is_current; then
+        program="$optimised"
+    fi
+    [ "$program" != "$released_path" ] || return 0
+    mkdir -p "$(dirname "$released_path")" && ln -sfn "$program" "$released_path"
+}
 
 # stop_nodes: stops the nodes without the program, which may be missing, or too old to have `demo`: nodes must not run
 # on while it is built. Process ids are reused, so a process counts as a node only if it has the node's command line.
@@ -93,7 +125,9 @@ stop_nodes() {
 
 if [ "$what" = stop ]; then
     [ -z "$data$consensus$base_port$detach" ] || misuse "stop takes --dir alone"
-    ! "$minidlt" demo --help >/dev/null 2>&1 || demo stop
+    for minidlt in "$development" "$optimised"; do
+        ! "$minidlt" demo --help >/dev/null 2>&1 || demo stop
+    done
     stop_nodes
     exit
 fi
@@ -119,6 +153,7 @@ if [ -n "$base_port" ]; then
 fi
 
 build
+link_released_path || say "warning: $released_path could not be made a link to this program"
 records=(--no-data)
 [ -z "$data" ] || records=(--data "$data")
 demo "$count" "${records[@]}" ${consensus:+--consensus "$consensus"} ${base_port:+--base-port "$base_port"} ${detach:+--detach}

@@ -12,7 +12,7 @@ cd "$here/.."
 
 command -v dpkg-shlibdeps >/dev/null || install_packages dpkg-dev
 ensure_build_tools
-build_release -p minidlt
+cargo_build --release -p minidlt
 
 version="$(cargo pkgid -p minidlt)" && version="${version##*[#@]}"
 # Later commits give later packages. Without git, as in an archive, later builds do. The clone may belong to another

@@ -5,9 +5,11 @@
 
 # The minor version of Rust that the edition and the language features need.
 RUST_MINOR=95
-# All runs share a target directory, so that dependencies are compiled once.
-CARGO_TARGET_DIR="$(realpath -ms -- "${CARGO_TARGET_DIR:-$HOME/.cache/minidlt/target}")"
+# Cargo's own default, so that the scripts, plain cargo and an editor share one cache.
+CARGO_TARGET_DIR="$(realpath -ms -- "${CARGO_TARGET_DIR:-$(dirname "${BASH_SOURCE[0]}")/../target}")"
 export CARGO_TARGET_DIR
+# Tests run with it, to report their times. Cargo would compile much again if it saw it.
+unset RUSTC_BOOTSTRAP
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "minidlt: $*"; exit "${EXIT_CODE:-1}"; }
@@ -132,9 +134,9 @@ ensure_wasm() {
     has_wasm "$WASM_RUSTC" || die "contracts need a rust with the target wasm32-unknown-unknown: see protocol/sdk/README.md"
 }
 
-# build_release FLAG…: builds what the flags for cargo name, as it is given to users.
-build_release() {
-    cargo build --release --locked "$@" ||
+# cargo_build FLAG…: builds what the flags for cargo name.
+cargo_build() {
+    cargo build --locked "$@" ||
         die "the build failed; see what cargo says above. If a compiler was killed, this machine has too little memory"
 }
 
@@ -194,23 +196,10 @@ ensure_node_packages() {
     done
 }
 
-# prefer_clang: with clang, the check of a secp256k1 signature takes a tenth less time. Whoever builds must choose the same
-# compiler each time, or cargo compiles RocksDB anew.
-prefer_clang() {
-    # It may be installed without the headers that it needs.
-    if [ -z "${CC:-}" ] && clang -x c -fsyntax-only - <<<'#include <stdint.h>' 2>/dev/null; then
-        export CC=clang
-    fi
-}
-
 # install_clang: installs it where this is possible. It compiles RocksDB in half the time. Without it, gcc does the same,
 # so a failure here is no error.
 install_clang() {
     if ! command -v clang++ >/dev/null && command -v apt-get >/dev/null && as_root true; then
         (install_packages clang) || say "going on with gcc, which takes longer"
     fi
-    # It may have come just now, with the other packages.
-    prefer_clang
 }
-
-prefer_clang

@@ -6,6 +6,7 @@ use std::{
     io::{self, Write},
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Output, Stdio},
+    sync::Once,
     thread::sleep,
     time::{Duration, Instant},
 };
@@ -13,17 +14,49 @@ use std::{
 /// Time limit for anything that a test waits for.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The target directory of cargo. The binary of a test is in its `release/deps`.
-pub fn target() -> PathBuf {
+/// The variable by which a test tells a process that continues it that the program is built.
+pub(crate) const PROGRAM_VARIABLE: &str = "TEST_BUILT_PROGRAM";
+
+/// The directory of the build that this test belongs to: `debug` or `release`, in cargo's target directory.
+fn build_directory() -> PathBuf {
     let test = std::env::current_exe().expect("a running test has a path");
-    test.ancestors().nth(3).expect("tests lie in target/release/deps").to_owned()
+    test.ancestors().nth(2).expect("tests lie in target/debug/deps").to_owned()
 }
 
-/// Path of the program under test.
+/// The target directory of cargo.
+pub fn target() -> PathBuf {
+    build_directory().parent().expect("it lies in the target directory").to_owned()
+}
+
+/// Whether the tests and the program under test are the optimised build.
+pub fn is_optimised() -> bool {
+    build_directory().ends_with("release")
+}
+
+/// Path of the program under test. The first call brings it up to date, because cargo does so only for the tests of the
+/// program's own package.
 pub fn binary() -> PathBuf {
-    let binary = target().join("release/minidlt");
-    assert!(binary.exists(), "{} is missing: run `cargo build --release -p minidlt` first", binary.display());
-    binary
+    static BUILT: Once = Once::new();
+    if std::env::var_os(PROGRAM_VARIABLE).is_none() {
+        BUILT.call_once(build_program);
+    }
+    build_directory().join("minidlt")
+}
+
+fn build_program() {
+    let mut cargo = Command::new(std::env::var_os("CARGO").expect("tests are run by cargo"));
+    // With fewer crates, dependencies would have other features, and be compiled again.
+    cargo.args(["build", "--frozen", "--workspace", "--bin", "minidlt", "--target-dir"]).arg(target());
+    if is_optimised() {
+        cargo.arg("--release");
+    }
+    // Build scripts would run again if they saw what cargo and the runner set for a test.
+    for (name, _) in std::env::vars() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_", "RUSTC_BOOTSTRAP"].iter().any(|prefix| name.starts_with(prefix)) {
+            cargo.env_remove(name);
+        }
+    }
+    run(cargo.current_dir(root()));
 }
 
 /// The root of the repository. It is read at run time, since several checkouts may share compiled tests.

@@ -5,10 +5,12 @@ use std::{env, fs, path::PathBuf, process::Command};
 use serde_json::{Value, json};
 
 use crate::{
-    Answer, Author, CBOR, Cluster, alone,
+    Answer, Author, CBOR, Cluster, alone, binary,
     commands::{done, minidlt},
     contracts::{BUILT_VARIABLE, built},
-    now, program, root, run, until,
+    now,
+    process::PROGRAM_VARIABLE,
+    program, root, run, until,
 };
 
 /// All have four nodes, one for each organisation.
@@ -61,7 +63,7 @@ pub fn with_each(commits: &[String], name: &str, test: impl FnOnce(Cluster) + Se
             "--nocapture",
             "--include-ignored",
         ]);
-        let said = run(again.env(CHOSEN, commit).env(BUILT_VARIABLE, built()));
+        let said = run(again.env(CHOSEN, commit).env(BUILT_VARIABLE, built()).env(PROGRAM_VARIABLE, binary()));
         assert!(said.contains(" 1 passed"), "no test is called {name}: {said}");
         println!("release {commit}: {said}");
     }

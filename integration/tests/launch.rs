@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use minidlt_integration::{Foreground, free_base_port, output_within, processes_of, root, run, target};
+use minidlt_integration::{Foreground, free_base_port, is_optimised, output_within, processes_of, root, run, target};
 use tempfile::TempDir;
 
 /// Exit code after Ctrl-C, according to the script's help.
@@ -42,6 +42,9 @@ fn launch_sh(arguments: &[&str], network: &Path) -> Command {
     command.arg("--default-signal=INT").arg(root().join("node/launch.sh")).args(arguments);
     command.arg("--dir").arg(network).current_dir(root()).stdin(Stdio::null());
     command.env("CARGO_TARGET_DIR", target());
+    if is_optimised() {
+        command.arg("--release");
+    }
     for (name, _) in env::vars_os() {
         if NOT_A_USERS.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
             command.env_remove(name);

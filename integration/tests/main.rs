@@ -9,6 +9,7 @@ mod bench;
 mod bench_day;
 mod book_findings;
 mod book_losses;
+mod builds;
 mod byzantine;
 mod checks;
 mod client_files;

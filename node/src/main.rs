@@ -7,6 +7,7 @@
 
 mod aligned_table;
 mod application;
+mod build_kind;
 mod change;
 mod check;
 mod commands;
@@ -71,7 +72,8 @@ First steps:
 ///
 /// `minidlt manual DIR` writes man pages and completions for bash, zsh and fish. The Debian package includes them.
 #[derive(Debug, Parser)]
-#[command(name = "minidlt", version, propagate_version = true, after_help = format!("{FIRST_STEPS}\n\n{}", exit_codes()))]
+#[command(name = "minidlt", version = build_kind::VERSION, propagate_version = true)]
+#[command(after_help = format!("{FIRST_STEPS}\n\n{}", exit_codes()))]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

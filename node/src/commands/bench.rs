@@ -15,6 +15,7 @@ use minidlt_protocol::{crypto::KeyKind, limits::MAX_VALIDATORS, types::Name, vot
 use thiserror::Error;
 
 use crate::{
+    build_kind,
     failure::Failure,
     flags::values::{Consensus, record_count},
     output::write_file,
@@ -187,7 +188,15 @@ fn check_writable(file: &Path) -> Result<(), Failure> {
 impl Bench {
     pub fn run(self) -> Result<(), Failure> {
         self.json.as_deref().map_or(Ok(()), check_writable)?;
-        let report = if self.day { self.measure_day()? } else { self.measure_load()? };
+        let mut report = if self.day { self.measure_day()? } else { self.measure_load()? };
+        report.add_build(build_kind::NAME);
+        if build_kind::IS_DEVELOPMENT {
+            say::warn(format_args!(
+                "these figures are those of a development build; to measure, {}",
+                build_kind::ADVICE
+            ));
+        }
+
         // The result took long to measure, so it is printed even if the file cannot be written.
         let printed = write!(say::lines(), "{report}");
         if let Some(path) = &self.json {

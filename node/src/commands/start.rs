@@ -18,7 +18,7 @@ use minidlt_config::{LogFormat, Settings};
 use minidlt_networks::interrupt::Interrupts;
 use minidlt_protocol::types::Height;
 
-use crate::{console, failure::Failure, flags::settings::NodeFlags, logging, service};
+use crate::{build_kind, console, failure::Failure, flags::settings::NodeFlags, logging, service};
 
 /// Run a node
 ///
@@ -48,6 +48,7 @@ impl Start {
         let log_format = settings.log_format;
         logging::to_stderr(settings.log_level, log_format);
         panic_hook::install();
+        log_build();
         settings.warnings.iter().for_each(|warning| warn!("{warning}"));
         if settings.core_dumps {
             allow_core_dumps();
@@ -88,6 +89,16 @@ async fn told_to_end(node: &RunningNode, interrupts: &mut Interrupts, hang_up: &
             _ = hang_up.recv() => node.renew.notify_one(),
             () = &mut ready => {}
         }
+    }
+}
+
+fn log_build() {
+    let version = env!("CARGO_PKG_VERSION");
+    let build = build_kind::NAME;
+    if build_kind::IS_DEVELOPMENT {
+        info!(version, build; "minidlt {version}, development build; for real load, {}", build_kind::ADVICE);
+    } else {
+        info!(version, build; "minidlt {version}, optimised build");
     }
 }
 

@@ -79,6 +79,11 @@ impl Report {
         report
     }
 
+    /// Names the build of the program that measured, after its version.
+    pub fn add_build(&mut self, build: &str) {
+        self.0.insert(1, ("build".into(), json!(build)));
+    }
+
     pub(super) fn add(&mut self, key: impl Into<String>, value: Value) {
         self.0.push((key.into(), value));
     }

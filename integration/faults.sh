@@ -43,7 +43,7 @@ step() {
 }
 
 simulate() {
-    MINIDLT_SEEDS="$TEST_SIMULATED_SEEDS" cargo test --release --locked --workspace --test simulation &&
+    MINIDLT_SEEDS="$TEST_SIMULATED_SEEDS" cargo test --release --locked --workspace --test simulation -- --include-ignored &&
         echo "simulated_seeds $TEST_SIMULATED_SEEDS" >>"$TEST_FIGURES"
 }
 

@@ -8,6 +8,7 @@ use std::{
 use minidlt_integration::{Cluster, Mode, commands::done, not_run, until};
 
 #[test]
+#[ignore = "full"]
 fn ipv6_addresses_work_for_nodes_and_commands() {
     if let Err(error) = TcpListener::bind((Ipv6Addr::LOCALHOST, 0)) {
         return not_run("nodes at IPv6 addresses", &format!("[::1]: {error}"));
@@ -36,6 +37,7 @@ fn ipv6_addresses_work_for_nodes_and_commands() {
 /// The admin can send the new address only through the moved node, its only gateway. So that node must reach the others
 /// before they know its address.
 #[test]
+#[ignore = "full"]
 fn moved_node_connects_and_publishes_its_new_address() {
     const MOVED: usize = 3;
     let mut cluster = Cluster::start(4, Mode::FullConsent);
@@ -55,6 +57,7 @@ fn moved_node_connects_and_publishes_its_new_address() {
 
 /// Otherwise they would not find each other, and in this mode nothing would be decided any more.
 #[test]
+#[ignore = "full"]
 fn nodes_that_move_together_publish_their_addresses_first() {
     const MOVED: [(usize, &str); 2] = [(0, "admin"), (3, "admin-Org04")];
     let mut cluster = Cluster::start(4, Mode::FullConsent);

@@ -44,6 +44,7 @@ fn await_no_changes(cluster: &Cluster, folder: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn book_and_five_types_take_one_proposal_and_an_overtaken_one_changes_nothing() {
     let cluster = Cluster::start(2, Mode::Bft);
     let folder = write_application(&cluster);
@@ -75,6 +76,7 @@ fn book_and_five_types_take_one_proposal_and_an_overtaken_one_changes_nothing() 
 }
 
 #[test]
+#[ignore = "ci"]
 fn definitions_of_each_release_export_and_compare_as_unchanged() {
     let name = "applications::definitions_of_each_release_export_and_compare_as_unchanged";
     with_each(&commits(), name, |mut cluster| {
@@ -93,6 +95,7 @@ fn definitions_of_each_release_export_and_compare_as_unchanged() {
 }
 
 #[test]
+#[ignore = "full"]
 fn tutorial_runs_as_printed() {
     const PAGE: &str = "node/docs/build/tutorial.md";
     let directory = tempfile::tempdir().expect("a directory");
@@ -111,6 +114,7 @@ fn tutorial_runs_as_printed() {
 }
 
 #[test]
+#[ignore = "full"]
 fn recipes_pass_their_scenarios() {
     let directory = tempfile::tempdir().expect("a directory");
     let script =

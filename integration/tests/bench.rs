@@ -6,12 +6,14 @@ use minidlt_integration::{alone, binary, contracts::built, program, run};
 use serde_json::Value;
 
 #[test]
+#[ignore = "full"]
 fn bench_settles_trades() {
     // `bench` selects ports that are free at the moment. Nodes of other tests could take them before it uses them.
     alone(settles);
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
     alone(|| {
         let figures =
@@ -26,6 +28,7 @@ fn bench_fills_a_ledger_and_reads_records_by_their_keys() {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_delays_the_nodes_of_a_program_that_is_given() {
     alone(|| {
         let given = binary();
@@ -37,6 +40,7 @@ fn bench_delays_the_nodes_of_a_program_that_is_given() {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_funds_accounts_and_moves_amounts() {
     alone(|| {
         let figures = bench(&["--nodes", "1", "--duration", "1s", "--moves", "--accounts", "2500", "--busy-account"]);
@@ -45,6 +49,7 @@ fn bench_funds_accounts_and_moves_amounts() {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_moves_a_private_book_and_probes_beside_the_load() {
     alone(|| {
         let flags = "--nodes 2 --duration 2s --moves --accounts 9 --private --records-per-transaction 3 --probe";
@@ -76,6 +81,7 @@ fn bench(arguments: &[&str]) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_refuses_to_kill_more_nodes_than_may_fail() {
     let output = program(&[]).args(["bench", "--down", "2"]).output().expect("it runs");
     let said = String::from_utf8_lossy(&output.stderr);

@@ -6,6 +6,7 @@ use minidlt_integration::{alone, binary, program, run};
 use serde_json::Value;
 
 #[test]
+#[ignore = "full"]
 fn bench_day_reports_each_phase_and_process() {
     // `bench` selects ports that are free at the moment. Nodes of other tests could take them before it uses them.
     alone(|| {
@@ -24,6 +25,7 @@ fn bench_day_reports_each_phase_and_process() {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_day_fails_if_the_given_program_leaves_trades_unsettled() {
     alone(|| {
         let directory = tempfile::tempdir().expect("a temporary directory");
@@ -41,6 +43,7 @@ fn bench_day_fails_if_the_given_program_leaves_trades_unsettled() {
 }
 
 #[test]
+#[ignore = "full"]
 fn bench_day_refuses_flags_that_it_would_ignore() {
     for flags in ["--day --duration 5s", "--day --checks", "--day --firms 1", "--trades 5", "--keyed --firms 7"] {
         let output = program(&[]).arg("bench").args(flags.split(' ')).output().expect("it runs");

@@ -93,6 +93,7 @@ fn wait_blocked(cluster: &Cluster, node: usize, user: &str, query: &str, organis
 }
 
 #[test]
+#[ignore = "full"]
 fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts() {
     let cluster = &mut network("");
     deposit_to(cluster, "Org02", 77);
@@ -176,6 +177,7 @@ fn keeper_that_lost_its_own_records_decides_for_others_and_restates_its_accounts
 }
 
 #[test]
+#[ignore = "full"]
 fn member_that_moves_in_blocks_only_its_own_accounts_until_the_keeper_is_back() {
     let cluster = &mut network("");
     let ask_host = |cluster: &Cluster, node: usize, flags: &str| {
@@ -208,6 +210,7 @@ fn member_that_moves_in_blocks_only_its_own_accounts_until_the_keeper_is_back() 
 }
 
 #[test]
+#[ignore = "full"]
 fn extracts_fill_only_the_quota_of_their_author_also_after_a_wipe() {
     let cluster = &mut network("limits: {private: {organisation_bytes: 2097152}}\n");
     deposit_to(cluster, "Org01", 4_000);

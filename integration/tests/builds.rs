@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 #[test]
+#[ignore = "tools: needs iproute2"]
 fn program_says_which_build_it_is() {
     let build = if is_optimised() { "optimised" } else { "development" };
     let remark = if is_optimised() { "" } else { " (development build)" };
@@ -96,6 +97,7 @@ fn chain_of_schemas(length: usize) -> Value {
 
 /// With full consent, a single result that differs stops the network.
 #[test]
+#[ignore = "long: needs both builds"]
 fn network_of_both_builds_agrees() {
     let other = target().join(if is_optimised() { "debug/minidlt" } else { "release/minidlt" });
     let version = |program: &Path| run(Command::new(program).arg("--version"));

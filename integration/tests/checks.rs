@@ -149,11 +149,13 @@ fn with_field(mut draft: Draft, field: &str, value: &Value) -> Draft {
 }
 
 #[test]
+#[ignore = "full"]
 fn public_invoices_are_checked() {
     invoices_are_checked(false);
 }
 
 #[test]
+#[ignore = "full"]
 fn private_invoices_are_checked() {
     invoices_are_checked(true);
 }

@@ -24,6 +24,7 @@ fn typescript(cluster: &Cluster, user: &str, words: &[&str]) -> String {
 const TOOLS: [Tool; 3] = [done, python, typescript];
 
 #[test]
+#[ignore = "full"]
 fn transaction_files_go_between_the_program_and_its_clients() {
     let cluster = Cluster::start(4, Mode::Bft);
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
@@ -43,6 +44,7 @@ fn transaction_files_go_between_the_program_and_its_clients() {
 }
 
 #[test]
+#[ignore = "full"]
 fn proposals_are_signed_by_every_client() {
     let cluster = Cluster::start(4, Mode::Bft);
     let schema = cluster.directory.path().join("schema.json").display().to_string();
@@ -61,6 +63,7 @@ fn proposals_are_signed_by_every_client() {
 }
 
 #[test]
+#[ignore = "full"]
 fn hidden_fields_are_opened_by_every_client() {
     let cluster = Cluster::start(4, Mode::Bft);
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();

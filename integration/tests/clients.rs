@@ -58,11 +58,13 @@ pub fn in_typescript(cluster: &Cluster) -> Command {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_commits_each_record_once_while_nodes_are_killed() {
     commits_each_record_once_while_nodes_are_killed(in_python);
 }
 
 #[test]
+#[ignore = "full"]
 fn typescript_client_commits_each_record_once_while_nodes_are_killed() {
     commits_each_record_once_while_nodes_are_killed(in_typescript);
 }
@@ -102,6 +104,7 @@ fn commits_each_record_once_while_nodes_are_killed(client: fn(&Cluster) -> Comma
 }
 
 #[test]
+#[ignore = "ci"]
 fn typescript_client_passes_its_own_tests_with_a_network() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     // The tests in a browser serve a web application there.
@@ -117,6 +120,7 @@ fn typescript_client_passes_its_own_tests_with_a_network() {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_sends_a_private_record_with_a_file() {
     let cluster = Cluster::start(4, Mode::Bft);
     let said = run(in_python(&cluster).arg("private").arg(cluster.user("trader")).arg(cluster.user("admin-Org03")));
@@ -125,6 +129,7 @@ fn python_client_sends_a_private_record_with_a_file() {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_attaches_files_for_all_members() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});
@@ -135,12 +140,14 @@ fn python_client_attaches_files_for_all_members() {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_loads_amends_and_proves_records_with_a_key() {
     let cluster = Cluster::start(4, Mode::Bft);
     run(python_client(&cluster).arg(root().join("integration/clients/keyed.py")).arg(cluster.network().join("users")));
 }
 
 #[test]
+#[ignore = "full"]
 fn clients_clear_a_private_ring_close_a_month_and_freeze_an_account() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = root().join("integration/clients/clearing.py");
@@ -150,6 +157,7 @@ fn clients_clear_a_private_ring_close_a_month_and_freeze_an_account() {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_proposes_declines_and_signs() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = root().join("integration/clients/agreement.py");
@@ -157,12 +165,14 @@ fn python_client_proposes_declines_and_signs() {
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_keeps_values_exactly() {
     let cluster = Cluster::start(4, Mode::Bft);
     run(in_python(&cluster).arg("values").arg(cluster.user("trader")));
 }
 
 #[test]
+#[ignore = "full"]
 fn python_client_calls_a_contract_with_an_object() {
     let cluster = Cluster::start(1, Mode::Bft);
     let keeper = root().join("actors/tests/support/keeper.wat");
@@ -190,6 +200,7 @@ await ledger.close();
 "#;
 
 #[test]
+#[ignore = "full"]
 fn clients_get_certified_blocks_that_verify_without_a_node() {
     let cluster = Cluster::start(1, Mode::Bft);
     let (trader, genesis) = (cluster.user("trader"), cluster.genesis());
@@ -238,6 +249,7 @@ fn clients_get_certified_blocks_that_verify_without_a_node() {
 
 /// Receipts of the first release and of today, and edited ones, as the program judges them, too.
 #[test]
+#[ignore = "full"]
 fn clients_accept_sound_receipts_and_refuse_edited_ones() {
     let cluster = Cluster::start(4, Mode::Bft);
     let receipts = cluster.directory.path().join("receipts");
@@ -289,6 +301,7 @@ fn check_verdicts(cluster: &Cluster, genesis: &Path, files: &[PathBuf], expected
 
 /// Two of four validators get other keys, so no quorum of the former ones can vote any more.
 #[test]
+#[ignore = "full"]
 fn clients_follow_the_validators_and_refuse_receipts_by_former_ones() {
     let cluster = Cluster::start(4, Mode::Bft);
     let directory = |name: &str| cluster.directory.path().join(name);

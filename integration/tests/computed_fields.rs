@@ -59,6 +59,7 @@ fn network() -> Cluster {
 }
 
 #[test]
+#[ignore = "full"]
 fn commands_and_the_rust_client_compute_fields() {
     let cluster = network();
     let trader = |line: &str, code, part: &str| expect(&cluster, "trader", line, code, &[part]);
@@ -87,6 +88,7 @@ fn commands_and_the_rust_client_compute_fields() {
 }
 
 #[test]
+#[ignore = "full"]
 fn libraries_and_the_console_compute_fields() {
     let cluster = network();
     run(python_client(&cluster).args(["-c", PYTHON]).arg(cluster.user("trader")));

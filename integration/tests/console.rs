@@ -29,16 +29,19 @@ fn network() -> Cluster {
 }
 
 #[test]
+#[ignore = "ci"]
 fn console_signs_and_submits_sheets_and_documents() {
     run(&mut tests(&network(), &["submit", "signing", "documents"], "trader"));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_finds_totals_exports_and_proves_records() {
     run(&mut tests(&network(), &["ledger", "keyed", "statements", "tables"], "trader"));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_has_a_home_a_search_and_a_page_for_each_record() {
     let food = root().join("node/samples/food");
     let file = fs::read_to_string(food.join("network.yaml")).expect("a network file");
@@ -52,16 +55,19 @@ fn console_has_a_home_a_search_and_a_page_for_each_record() {
 }
 
 #[test]
+#[ignore = "full"]
 fn console_handles_proposals_forms_and_sample_sheets() {
     run(&mut tests(&network(), &["inbox", "forms", "sample"], "trader"));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_limits_freezes_and_closes_a_book() {
     run(&mut tests(&network(), &["authority"], "trader"));
 }
 
 #[test]
+#[ignore = "ci"]
 fn console_signs_several_definitions_at_once() {
     run(&mut tests(&network(), &["definitions"], "trader"));
 }
@@ -75,46 +81,55 @@ fn with_own_nodes(name: &str, nodes: usize) -> Command {
 }
 
 #[test]
+#[ignore = "tools: needs a browser"]
 fn console_is_the_place_of_work_from_the_link_that_the_demo_prints() {
     run(&mut with_own_nodes("story", 4));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_handles_invoices_with_lines_currencies_and_checks() {
     run(&mut with_own_nodes("invoices", 5));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_shows_balances_payments_and_breaks() {
     run(&mut with_own_nodes("balances", 9));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_takes_an_e_invoice_from_the_supplier_by_mail_to_an_outsider() {
     run(&mut with_own_nodes("e-invoices", 1));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_totals_only_amounts_and_fits_a_phone() {
     run(&mut with_own_nodes("table-layout", 1));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_lets_people_in_by_invitations_passkeys_and_links() {
     run(&mut with_own_nodes("sign-in", 1));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_hosts_an_invited_organisation_on_two_nodes() {
     run(&mut with_own_nodes("hosted", 2));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_lets_people_in_by_their_provider() {
     run(&mut with_own_nodes("provider", 1));
 }
 
 #[test]
+#[ignore = "full"]
 fn console_administers_and_monitors_a_network() {
     let cluster = network();
     let victim = cluster.pid(3).to_string();
@@ -124,7 +139,7 @@ fn console_administers_and_monitors_a_network() {
 }
 
 #[test]
-#[ignore = "integration/test.sh long console"]
+#[ignore = "long"]
 fn console_has_the_screens_that_the_manual_shows() {
     let pictures = tempfile::tempdir().expect("a directory");
     run(with_own_nodes("pictures", 4).env("TEST_PICTURES", pictures.path()));

@@ -100,6 +100,7 @@ impl Drop for Watcher {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_lifecycle_is_the_same_on_four_nodes() {
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     cluster.configure(3, "endorse: [contract/keeper]\n");

@@ -288,6 +288,7 @@ fn median<T: Ord + Copy>(all: impl Iterator<Item = T>) -> T {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_modules_are_accepted_and_export_their_functions() {
     let natively = |functions: &[minidlt_contract::Function]| functions.iter().map(|(of, _)| name(of)).collect();
     let board = ["latest", "pin"].map(name).into();
@@ -306,6 +307,7 @@ fn contract_modules_are_accepted_and_export_their_functions() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_build_is_reproducible_in_any_directory() {
     let root = root();
     let elsewhere = tempfile::tempdir().expect("a directory");
@@ -319,6 +321,7 @@ fn contract_build_is_reproducible_in_any_directory() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_scenarios_have_the_same_results_in_the_engine() {
     let mut settlement = Both::new("settlement", Ledger::new(settlement::FUNCTIONS));
     settlement.play(include_str!("../contracts/settlement/tests/scenario.json"));
@@ -329,6 +332,7 @@ fn contract_scenarios_have_the_same_results_in_the_engine() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_reads_records_by_their_keys() {
     let mut both = Both::new("pledge", Ledger::new(pledge::FUNCTIONS));
     let invoice = |key: &str, owner: &str| json!({"type": "invoice", "key": key, "owner": owner});
@@ -358,6 +362,7 @@ fn contract_reads_records_by_their_keys() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_arguments_of_any_kind_have_equal_results() {
     let mut both = Both::new("settlement", Ledger::new(settlement::FUNCTIONS));
     let ada = Signers::of("ada@Org01");
@@ -407,6 +412,7 @@ fn contract_arguments_of_any_kind_have_equal_results() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_settles_each_sample_trade_in_microseconds() {
     let trades = include_str!("../../node/samples/trades.csv");
     let field = |line: &str, at: usize| line.split(',').nth(at).expect("a field").to_owned();
@@ -443,6 +449,7 @@ fn contract_settles_each_sample_trade_in_microseconds() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_in_c_stores_and_returns_notices() {
     let board = CompiledContract::new("board", &module("board"), Effort::None);
     let context = |input: &str, may_write| Context {
@@ -473,6 +480,7 @@ fn contract_in_c_stores_and_returns_notices() {
 }
 
 #[test]
+#[ignore = "full"]
 fn contract_limits_of_test_ledger_and_real_ledger_are_equal() {
     assert_eq!(limits::MAX_KEY_BYTES, contract::MAX_KEY_BYTES);
     assert_eq!(limits::MAX_VALUE_BYTES, contract::MAX_VALUE_BYTES);

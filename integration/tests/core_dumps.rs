@@ -16,6 +16,7 @@ fn dumps(cluster: &Cluster, arguments: &[&str], said: &str) -> bool {
 }
 
 #[test]
+#[ignore = "full"]
 fn core_is_dumped_only_by_a_node_whose_settings_ask_for_it() {
     let pattern = fs::read_to_string("/proc/sys/kernel/core_pattern").unwrap_or_default();
     if pattern.contains(['|', '/', '@'])

@@ -5,6 +5,7 @@ use std::fs;
 use minidlt_integration::{Cluster, Mode, commands::expect};
 
 #[test]
+#[ignore = "full"]
 fn date_is_explained_and_never_read_as_1970() {
     let cluster = Cluster::start(1, Mode::Bft);
     let write = |name: &str, text: &str| fs::write(cluster.directory.path().join(name), text).expect("written");

@@ -5,6 +5,7 @@ use std::fs;
 use minidlt_integration::{Cluster, Mode, program};
 
 #[test]
+#[ignore = "full"]
 fn user_comes_from_the_flag_then_the_environment_then_the_default() {
     let cluster = Cluster::start(1, Mode::Bft);
     let (top, users) = (cluster.directory.path(), cluster.network().join("users"));

@@ -78,6 +78,7 @@ fn block(line: &str) -> Option<(u64, u64)> {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_produces_a_verified_receipt_and_ctrl_c_stops_all_nodes() {
     let workspace = Workspace::new(4);
     let network = workspace.network();
@@ -141,6 +142,7 @@ fn detached_nodes_run_on_until_they_are_stopped(workspace: &Workspace) {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
     let workspace = Workspace::new(1);
     let users = "[{name: chief, organisation: A, roles: [admin]}, {name: clerk, organisation: A, roles: [submitter]}]";
@@ -165,6 +167,7 @@ fn demo_of_a_network_from_a_file_acts_as_its_users_and_names_them() {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_refuses_a_second_start_of_the_same_network() {
     let workspace = Workspace::new(1);
     let mut both = [(); 2].map(|()| Foreground::start(workspace.demo(&["1", "--no-data", "--detach"])));
@@ -182,6 +185,7 @@ fn demo_refuses_a_second_start_of_the_same_network() {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
     let workspace = Workspace::new(2);
     let network = workspace.network();
@@ -209,6 +213,7 @@ fn demo_ends_and_shows_the_reason_if_a_node_ends_early() {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_refuses_bad_arguments_before_it_creates_files() {
     let workspace = Workspace::new(2);
     let misused: [&[&str]; 10] = [
@@ -234,6 +239,7 @@ fn demo_refuses_bad_arguments_before_it_creates_files() {
 }
 
 #[test]
+#[ignore = "full"]
 fn demo_checks_the_whole_file_before_it_creates_files() {
     let workspace = Workspace::new(1);
     let write = |name: &str, text: &str| fs::write(workspace.directory.path().join(name), text).expect("a file");

@@ -38,6 +38,7 @@ fn gives(cluster: &Cluster, node: usize, id: &str, report: &str) -> bool {
 }
 
 #[test]
+#[ignore = "full"]
 fn document_reaches_every_node_also_one_that_was_down_or_lost_its_disk() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     cluster.configure(2, "endorse: nothing\nprivate: {readers: [auditor]}\n");
@@ -71,6 +72,7 @@ fn document_reaches_every_node_also_one_that_was_down_or_lost_its_disk() {
 }
 
 #[test]
+#[ignore = "full"]
 fn document_that_too_few_hold_is_not_committed() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     (1..4).for_each(|node| cluster.configure(node, "limits: {private: {attachment_bytes: 1048576}}\n"));
@@ -81,6 +83,7 @@ fn document_that_too_few_hold_is_not_committed() {
 }
 
 #[test]
+#[ignore = "full"]
 fn document_needs_the_third_rules() {
     let cluster = Cluster::start_with_first_rules(1, Mode::Bft);
     files(&cluster);
@@ -88,6 +91,7 @@ fn document_needs_the_third_rules() {
 }
 
 #[test]
+#[ignore = "full"]
 fn documents_stay_with_a_record_that_has_a_key() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let types = json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}});
@@ -111,6 +115,7 @@ fn documents_stay_with_a_record_that_has_a_key() {
 }
 
 #[test]
+#[ignore = "full"]
 fn document_is_saved_by_who_is_asked_to_sign_it() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let types = json!({"test": {"schema": true, "policy": {"organisation": "Org03", "role": "admin"}}});
@@ -127,6 +132,7 @@ fn document_is_saved_by_who_is_asked_to_sign_it() {
 }
 
 #[test]
+#[ignore = "full"]
 fn document_of_the_rust_client_is_checked_against_its_digest() {
     let cluster = Cluster::start(1, Mode::Bft);
     let ((report, _), directory) = (files(&cluster), cluster.directory.path());
@@ -145,6 +151,7 @@ fn document_of_the_rust_client_is_checked_against_its_digest() {
 }
 
 #[test]
+#[ignore = "full"]
 fn documents_come_back_from_an_archive_when_all_disks_are_lost() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let (report, digest) = files(&cluster);

@@ -80,11 +80,13 @@ fn names_exactly(mode: Mode, stopped: &[usize]) {
 }
 
 #[test]
+#[ignore = "full"]
 fn expired_transaction_names_missing_validator_in_full_consent() {
     names_exactly(Mode::FullConsent, &[2]);
 }
 
 #[test]
+#[ignore = "full"]
 fn expired_transaction_names_missing_validators_in_bft() {
     names_exactly(Mode::Bft, &[1, 3]);
 }
@@ -92,6 +94,7 @@ fn expired_transaction_names_missing_validators_in_bft() {
 /// A transaction that arrives during a height waits for the next one. With a lifetime of milliseconds it may expire
 /// before that, although all validators take part. Each try has another lifetime.
 #[test]
+#[ignore = "full"]
 fn expired_transaction_names_nobody_if_all_take_part() {
     const TRIES: u64 = 200;
     let cluster = Cluster::start(4, Mode::FullConsent);

@@ -54,6 +54,7 @@ fn has_original(cluster: &Cluster, user: &str, number: &str, file: &str) -> bool
 }
 
 #[test]
+#[ignore = "full"]
 fn pages_run_as_printed_and_an_altered_proof_is_rejected() {
     let cluster = network();
     let page = marked("node/docs/use/e-invoices.md", MARK, &[]);
@@ -98,6 +99,7 @@ fn pages_run_as_printed_and_an_altered_proof_is_rejected() {
 }
 
 #[test]
+#[ignore = "full"]
 fn proposals_and_steps_share_an_inbox_and_a_bad_file_stops_the_load() {
     let cluster = network();
     let mut receiver = Receiver::in_python(0);
@@ -157,6 +159,7 @@ fn proposals_and_steps_share_an_inbox_and_a_bad_file_stops_the_load() {
 
 /// Files that were handed over must verify in every later release, so their wording cannot change.
 #[test]
+#[ignore = "full"]
 fn printable_files_of_the_first_format_stay_valid() {
     let folder = root().join("integration/data/printable");
     let said = type_at(&folder, "minidlt verify-receipt *.html --genesis genesis.yaml");

@@ -125,6 +125,7 @@ fn endorsers(cluster: &Cluster, node: usize, id: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "full"]
 fn endorsement_of_a_trade_comes_from_peers_of_both_parties() {
     let mut market = Market::open(&[(2, "endorse: nothing\n"), (3, "endorse: [record-type/invoice]\n")]);
     let id = market.trades(0, "Org01", "Org02");
@@ -179,6 +180,7 @@ fn endorsement_of_a_trade_comes_from_peers_of_both_parties() {
 }
 
 #[test]
+#[ignore = "full"]
 fn endorsement_of_a_burst_does_not_delay_other_transactions() {
     const BURST: u64 = 500;
     let market = Market::open(&[]);

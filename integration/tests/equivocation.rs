@@ -76,6 +76,7 @@ fn reports(cluster: &Cluster, node: usize) -> (BTreeSet<String>, BTreeSet<String
 }
 
 #[test]
+#[ignore = "full"]
 fn equivocation_is_recorded_on_the_ledger_while_others_commit() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     HONEST.into_iter().for_each(|i| cluster.start_node(i));

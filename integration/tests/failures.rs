@@ -26,6 +26,7 @@ fn well_again(mut run: Run, what: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn killed_nodes_lose_no_transactions() {
     let mut run = Run::start(Cluster::start(ALL.len(), Mode::Bft), Plan::default());
     for victims in [&[0][..], &[1, 2], &[3], &ALL] {
@@ -38,6 +39,7 @@ fn killed_nodes_lose_no_transactions() {
 }
 
 #[test]
+#[ignore = "full"]
 fn partition_halts_two_halves_but_not_three_of_four() {
     let Some(cluster) = start_apart(Mode::Bft, "a network that parts") else { return };
     let run = Run::start(cluster, Plan::default());
@@ -62,6 +64,7 @@ fn partition_halts_two_halves_but_not_three_of_four() {
 /// Two of four nodes are down, and one of them comes back without its vote log. Three of four could decide now. But the
 /// node may have voted already in the current height of the two others, so it must abstain.
 #[test]
+#[ignore = "full"]
 fn wiped_node_abstains_where_it_may_have_voted() {
     const WIPED: usize = 3;
     const AWAY: usize = 2;

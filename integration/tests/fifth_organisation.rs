@@ -155,6 +155,7 @@ pub fn joins_and_another_leaves(mode: Mode, [before, with_five, after]: [usize; 
 }
 
 #[test]
+#[ignore = "full"]
 fn organisation_joins_and_another_leaves_in_bft() {
     joins_and_another_leaves(Mode::Bft, [3, 4, 3]);
 }

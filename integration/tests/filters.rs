@@ -24,6 +24,7 @@ fn heavy_lots(cluster: &Cluster, user: &str, last: u64) -> Vec<Vec<Value>> {
 }
 
 #[test]
+#[ignore = "full"]
 fn filter_selects_alike_in_all_clients_and_tells_strangers_nothing() {
     let mut cluster = Cluster::init(2, Mode::Bft);
     let lot = serde_json::from_value(json!({"schema": {"properties": {"price": {"format": "decimal"}}}})).unwrap();

@@ -73,6 +73,7 @@ fn assert_refused_for_now(cluster: &Cluster, user: &User, body: &Body, reason: &
 }
 
 #[test]
+#[ignore = "full"]
 fn full_mempool_refuses_and_later_accepts_a_transaction() {
     let mut cluster = Cluster::init(3, Mode::FullConsent);
     cluster.configure(0, &format!("limits:\n  mempool:\n    transactions: {ROOM}\n"));

@@ -68,6 +68,7 @@ fn run(target: &Target, bytes: &[u8], what: &str) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn fuzz_corpus_and_its_mutations_break_no_rule() {
     let mutations = std::env::var("TEST_FUZZ_MUTATIONS").map_or(MUTATIONS, |text| text.parse().expect("a number"));
     let mut random = Random::seeded();

@@ -54,6 +54,7 @@ fn by_typescript(cluster: &Cluster, description: &Path) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn generated_clients_submit_and_find_records_and_read_errors() {
     let cluster = Cluster::start(1, Mode::Bft);
     let (status, text) = cluster.request(0, "trader", "/v1/openapi.json", &[]);

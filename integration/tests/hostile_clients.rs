@@ -153,6 +153,7 @@ fn assert_refused(cluster: &Cluster, case: &Case) -> Answer {
 }
 
 #[test]
+#[ignore = "full"]
 fn invalid_transaction_is_refused_by_name_and_not_stored() {
     let mut cluster = Cluster::init_from(NETWORK, 4, Mode::Bft);
     cluster.start_all();
@@ -169,6 +170,7 @@ fn invalid_transaction_is_refused_by_name_and_not_stored() {
 }
 
 #[test]
+#[ignore = "full"]
 fn resubmitted_transaction_is_committed_once() {
     let cluster = Cluster::start(4, Mode::Bft);
     let trader = Author::of(&cluster, "trader");
@@ -218,6 +220,7 @@ fn resubmitted_transaction_is_committed_once() {
 }
 
 #[test]
+#[ignore = "full"]
 fn invalid_request_gets_a_problem_or_no_connection() {
     let cluster = Cluster::start(1, Mode::Bft);
     let status = format!("{}/v1/status", cluster.api(0));

@@ -77,6 +77,7 @@ fn no_bad_module_is_stored(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn hostile_contract_does_not_affect_other_transactions() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let load = Load::start(&cluster, Plan::default());

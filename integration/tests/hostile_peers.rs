@@ -112,6 +112,7 @@ fn as_node(cluster: &Cluster, say: impl FnOnce(&Stream) -> Vec<u8>) -> Duration 
 /// The log has at most one line a second for each reason. So between two cases with the same reason there is a slow one
 /// with another reason.
 #[test]
+#[ignore = "full"]
 fn hostile_connections_are_closed_in_time_and_counted() {
     let other = Cluster::init(1, Mode::Bft);
     let mut attack = Attack::begin();

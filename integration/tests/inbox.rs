@@ -32,6 +32,7 @@ agree record-type set trade --from trade.yaml
 "#;
 
 #[test]
+#[ignore = "full"]
 fn inbox_has_unmatched_records_breaks_and_the_steps_of_a_role_up_to_its_limit() {
     let cluster = Cluster::start(2, Mode::FullConsent);
     type_in(&cluster, SETUP);

@@ -23,6 +23,7 @@ fn eventually(cluster: &Cluster, place: usize, line: &str, part: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn newcomer_that_only_dials_out_joins_through_a_proxy_and_becomes_a_validator() {
     let mut cluster = match Cluster::init_apart(4, Mode::Bft) {
         Ok(cluster) => cluster,

@@ -120,6 +120,7 @@ for_both_kinds! {
 }
 
 #[test]
+#[ignore = "full"]
 fn founders_come_to_one_genesis_with_the_types_of_their_network_file() {
     let directory = tempfile::tempdir().expect("a directory");
     let minidlt = |line: &str| run(program(&[]).args(line.split(' ')).current_dir(directory.path()));

@@ -137,16 +137,19 @@ fn equivocation_is_recorded(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn network_of_ed25519_keys_commits_endorses_and_proves() {
     network_with("ed25519");
 }
 
 #[test]
+#[ignore = "full"]
 fn network_of_p256_keys_commits_endorses_and_proves() {
     network_with("p256");
 }
 
 #[test]
+#[ignore = "full"]
 fn members_change_to_keys_of_other_kinds_when_the_rules_allow_them() {
     let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let next = make_key(&cluster, "ed25519", "next.key");
@@ -171,6 +174,7 @@ fn members_change_to_keys_of_other_kinds_when_the_rules_allow_them() {
 
 /// `openssl` stands for a token here: the commands see no key, only signatures.
 #[test]
+#[ignore = "full"]
 fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();
@@ -235,6 +239,7 @@ fn user_without_a_key_file_reads_the_ledger_and_signs_files_with_a_token() {
 
 /// A signature that another program made may have a high S, which the program lowers by the kind of the signer's key.
 #[test]
+#[ignore = "full"]
 fn endorsement_by_openssl_is_taken_from_a_file() {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();

@@ -24,6 +24,7 @@ fn logged(cluster: &Cluster, node: usize, fields: Value) {
 }
 
 #[test]
+#[ignore = "full"]
 fn json_log_has_named_fields_and_no_private_content() {
     let mut cluster = Cluster::init(2, Mode::Bft);
     cluster.configure(0, "log_format: json\nprivate: {log_reads: true}\n");

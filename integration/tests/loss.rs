@@ -110,6 +110,7 @@ fn stands_again(mut cluster: Cluster, copy: &Path, mut memory: Memory) {
 }
 
 #[test]
+#[ignore = "full"]
 fn restore_of_all_nodes_from_one_backup_in_bft() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let memory = load(&cluster, 2, BEFORE);
@@ -121,6 +122,7 @@ fn restore_of_all_nodes_from_one_backup_in_bft() {
 }
 
 #[test]
+#[ignore = "full"]
 fn restore_of_all_nodes_from_one_ledger_in_full_consent() {
     let mut cluster = Cluster::start(NODES, Mode::FullConsent);
     let memory = load(&cluster, 2, BEFORE);
@@ -134,6 +136,7 @@ fn restore_of_all_nodes_from_one_ledger_in_full_consent() {
 /// Three nodes are restored from an older copy than the fourth. They fetch the missing blocks from it, and no node
 /// votes where it may have voted before.
 #[test]
+#[ignore = "full"]
 fn restore_continues_from_the_longest_copy() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let mut memory = load(&cluster, 2, BEFORE);
@@ -155,6 +158,7 @@ fn restore_continues_from_the_longest_copy() {
 
 /// A copy that cannot be used is refused in one line that says what to do. Nothing is changed.
 #[test]
+#[ignore = "full"]
 fn restore_refuses_unusable_copies_and_says_why() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     load(&cluster, 2, AFTER);

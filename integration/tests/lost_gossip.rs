@@ -16,6 +16,7 @@ users:
 ";
 
 #[test]
+#[ignore = "full"]
 fn transaction_submitted_while_no_validator_is_connected_is_committed() {
     let mut cluster = Cluster::init_from(NETWORK, 4, Mode::FullConsent);
     cluster.start_all();

@@ -1,5 +1,5 @@
-//! The everyday tests of whole nodes. They are one program whose tests run in parallel, since most of them wait for
-//! nodes. Tests that measure time, or that take long and rarely find anything, are in `long/`.
+//! The tests of whole nodes. They are one program whose tests run in parallel, since most of them wait for nodes. Each
+//! names its tier, as `integration/README.md` explains. Tests that measure time are in `long/`.
 
 mod addresses;
 mod applications;

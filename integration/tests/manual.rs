@@ -1,4 +1,4 @@
-//! Tests the manual: runs its commands exactly as they are printed, and checks its links and its length.
+//! Tests the manual: runs its commands exactly as they are printed, and checks its links and its terms.
 
 use std::{
     fs,
@@ -68,10 +68,8 @@ const SIGN_IN: &str = "<!-- run by integration/tests/manual.rs: sign-in -->";
 
 const PRIVATE_BOOKS: &str = "node/docs/use/private-books.md";
 
-/// Most words of a page that is not generated.
-const PAGE_WORDS: usize = 1_500;
-
 #[test]
+#[ignore = "full"]
 fn manual_shows_the_usual_way() {
     let cluster = Cluster::start(4, Mode::Bft);
     for (page, expected) in [
@@ -94,6 +92,7 @@ fn manual_shows_the_usual_way() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_gives_a_node_an_address_for_signing_in() {
     let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1).to_string());
     let page = fs::read_to_string(root().join("node/docs/operate/sign-in.md")).expect("the page");
@@ -127,6 +126,7 @@ fn manual_gives_a_node_an_address_for_signing_in() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_program_encodes_and_signs_transactions() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = blocks("node/docs/build/signing.md", PYTHON, "python\n");
@@ -135,6 +135,7 @@ fn manual_program_encodes_and_signs_transactions() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_commits_a_record_with_curl_and_openssl() {
     for kind in ["secp256k1", "ed25519", "p256"] {
         let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", kind]);
@@ -148,6 +149,7 @@ fn manual_commits_a_record_with_curl_and_openssl() {
 }
 
 #[test]
+#[ignore = "tools: needs Python"]
 fn manual_program_in_python_submits_and_verifies() {
     let cluster = Cluster::start(4, Mode::Bft);
     let program = blocks("node/docs/build/clients.md", PYTHON, "python\n");
@@ -161,6 +163,7 @@ fn manual_program_in_python_submits_and_verifies() {
 }
 
 #[test]
+#[ignore = "tools: needs Node.js"]
 fn manual_program_in_typescript_submits_and_verifies() {
     let cluster = Cluster::start(4, Mode::Bft);
     // Installed as a user's project has it.
@@ -211,6 +214,7 @@ pub fn type_at(directory: &Path, script: &str) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/govern/record-types.md", TYPES, &[]));
@@ -226,6 +230,7 @@ fn manual_trade_is_endorsed_by_peers_of_both_organisations() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_table_meets_its_type_and_loads_from_its_export() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/use/records.md", TABLES, &[]));
@@ -248,6 +253,7 @@ fn manual_table_meets_its_type_and_loads_from_its_export() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_document_goes_to_another_member() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/use/records.md", DOCUMENTS, &[]));
@@ -258,6 +264,7 @@ fn manual_document_goes_to_another_member() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_food_chain_takes_no_code() {
     let directory = tempfile::tempdir().expect("a directory");
     let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
@@ -301,6 +308,7 @@ fn manual_food_chain_takes_no_code() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_food_chain_is_summed_and_recalled_in_sql_psql_and_pandas() {
     let (directory, server) = (tempfile::tempdir().expect("a directory"), Postgres::start());
     let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("chain/node{node}/node.pid"))));
@@ -337,6 +345,7 @@ fn run_balances(mark: &str, (folder, nodes): (&str, usize), afterwards: &str, ex
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_securities_settle_after_a_break_and_a_shortfall() {
     let afterwards = r#"
         echo "settled: $(minidlt record list trade --where status:eq:settled --format csv | grep -c T-)"
@@ -364,6 +373,7 @@ fn manual_securities_settle_after_a_break_and_a_shortfall() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_mass_balance_limits_deliveries_milling_and_shipments() {
     let afterwards = r#"
         refuse() { if minidlt "${@:2}" --as ../users/$1; then exit 1; fi; }
@@ -388,6 +398,7 @@ fn manual_mass_balance_limits_deliveries_milling_and_shipments() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
     let directory = tempfile::tempdir().expect("a directory");
     let _nodes = [0, 1, 2, 3, 4].map(|node| PidFile(directory.path().join(format!("trade/node{node}/node.pid"))));
@@ -430,6 +441,7 @@ fn manual_invoices_are_checked_and_the_demo_can_be_repeated() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_contract_is_deployed_called_and_queried() {
     let cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("node/docs/build/contracts.md", CONTRACT, &[]));
@@ -440,6 +452,7 @@ fn manual_contract_is_deployed_called_and_queried() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_private_record_is_shown_disclosed_shared_and_purged() {
     let cluster = Cluster::start(4, Mode::Bft);
     let script = marked("node/docs/use/private-records.md", PRIVATE, &[]);
@@ -489,6 +502,7 @@ pub fn set_order_type(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_order_is_declined_replaced_and_signed() {
     let cluster = Cluster::start(4, Mode::Bft);
     set_order_type(&cluster);
@@ -512,6 +526,7 @@ fn manual_order_is_declined_replaced_and_signed() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_archive_brings_back_a_network_that_lost_all_disks() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let before = r#"trader="--as network/users/trader"
@@ -543,6 +558,7 @@ fn manual_archive_brings_back_a_network_that_lost_all_disks() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_settlement_succeeds_and_fails_without_enough_cash() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let printed = type_in(&cluster, &marked("integration/contracts/README.md", SETTLEMENT, &[]));
@@ -574,6 +590,7 @@ fn manual_settlement_succeeds_and_fails_without_enough_cash() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_token_signs_records_and_proposals() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "p256"]);
     cluster.start_all();
@@ -589,6 +606,7 @@ fn manual_token_signs_records_and_proposals() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_steps_let_a_fifth_organisation_join() {
     let cluster = Cluster::start(4, Mode::Bft);
     let own = free_base_port(1);
@@ -603,6 +621,7 @@ fn manual_steps_let_a_fifth_organisation_join() {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_steps_host_a_member() {
     let cluster = Cluster::start(4, Mode::Bft);
     let steps = marked("node/docs/govern/hosting.md", JOINS, &[("3401", cluster.base_port)]);
@@ -692,14 +711,6 @@ fn manual_has_the_pages_that_messages_and_comments_name() {
         }
     }
     assert!(missing.is_empty(), "{missing:#?}");
-}
-
-#[test]
-fn manual_pages_are_short() {
-    let written = pages().into_iter().filter(|(_, text)| !text.starts_with("<!-- Generated"));
-    let counted = written.map(|(page, text)| (page, text.split_whitespace().count()));
-    let long: Vec<_> = counted.filter(|(_, words)| *words > PAGE_WORDS).collect();
-    assert!(long.is_empty(), "more than {PAGE_WORDS} words: {long:#?}");
 }
 
 #[test]

@@ -85,6 +85,7 @@ fn verify(cluster: &mut Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn user_enrolment_and_certificate_take_two_commands() {
     let cluster = Cluster::start(1, Mode::Bft);
     let clerk = cluster.user("clerk");
@@ -122,6 +123,7 @@ fn user_enrolment_and_certificate_take_two_commands() {
 }
 
 #[test]
+#[ignore = "full"]
 fn user_lifecycle_from_enrolment_to_revocation() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let key = newcomer(&cluster, "clerk", "Org01").display().to_string();
@@ -203,6 +205,7 @@ fn user_lifecycle_from_enrolment_to_revocation() {
 }
 
 #[test]
+#[ignore = "full"]
 fn member_change_is_refused_by_name_and_changes_nothing() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let key = newcomer(&cluster, "clerk", "Org01").display().to_string();
@@ -280,6 +283,7 @@ fn member_change_is_refused_by_name_and_changes_nothing() {
 
 /// Of these four nodes only one is a validator.
 #[test]
+#[ignore = "full"]
 fn last_validator_cannot_be_removed() {
     let file = "organisations: [Org01, Org02, Org03, Org04]\nnodes:\n  - {organisation: Org01}\n".to_owned()
         + &["Org02", "Org03", "Org04"].map(|name| format!("  - {{organisation: {name}, roles: [peer]}}\n")).concat();
@@ -299,6 +303,7 @@ fn last_validator_cannot_be_removed() {
 }
 
 #[test]
+#[ignore = "full"]
 fn policy_change_needs_the_consent_of_three_admins() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let file = cluster.directory.path().join("change.json").display().to_string();
@@ -362,6 +367,7 @@ fn edited_is_refused(cluster: &Cluster, file: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn conflicting_member_changes_apply_only_the_first() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let key = newcomer(&cluster, "clerk", "Org01").display().to_string();
@@ -404,6 +410,7 @@ fn ticks(cluster: &Cluster) -> u64 {
 }
 
 #[test]
+#[ignore = "full"]
 fn idle_nodes_use_little_cpu_after_a_member_change() {
     let cluster = Cluster::start(NODES, Mode::Bft);
     done(&cluster, "admin", &["user", "change", "trader@Org01", "--roles", "submitter,auditor"]);

@@ -23,6 +23,7 @@ fn write(cluster: &Cluster, file: &str, content: &Value) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn selected_client_tests_of_the_last_release_pass_unedited() {
     const WITHOUT_HISTORY: i32 = 3;
     let cluster = start(4, "4");
@@ -34,6 +35,7 @@ fn selected_client_tests_of_the_last_release_pass_unedited() {
 }
 
 #[test]
+#[ignore = "full"]
 fn job_for_public_records_leaves_a_private_one_alone() {
     let cluster = start(2, "3");
     let run = |line: &str, code, part| expect(&cluster, "trader", line, code, &[part]);
@@ -62,6 +64,7 @@ fn job_for_public_records_leaves_a_private_one_alone() {
 }
 
 #[test]
+#[ignore = "full"]
 fn keys_that_look_alike_are_refused_unasked_only_from_rules_4_on() {
     let records = [json!({"number": "011"}), json!({"number": "11"})];
     let body = json!({"rows": records.each_ref().map(|content| json!({ "content": content }))}).to_string();
@@ -76,6 +79,7 @@ fn keys_that_look_alike_are_refused_unasked_only_from_rules_4_on() {
 }
 
 #[test]
+#[ignore = "full"]
 fn file_is_signed_offline_for_a_network_that_began_with_rules_4() {
     let cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "4"]);
     write(&cluster, "sale.json", &json!({"price": 27}));

@@ -31,6 +31,7 @@ fn assert_all_committed(load: Child, records: usize) {
 }
 
 #[test]
+#[ignore = "full"]
 fn missing_node_does_not_stop_bft_and_catches_up() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let load = submit(&cluster, 3_000, 0);
@@ -56,6 +57,7 @@ fn missing_node_does_not_stop_bft_and_catches_up() {
 
 /// The timeouts are longer than a record may take here, so a single one fails the test.
 #[test]
+#[ignore = "full"]
 fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     cluster.change_genesis(|genesis| (genesis.timeouts.propose_ms, genesis.timeouts.vote_ms) = (30_000, 30_000));
@@ -82,6 +84,7 @@ fn missing_proposer_is_not_waited_for_and_proposes_again_when_it_is_back() {
 }
 
 #[test]
+#[ignore = "full"]
 fn missing_node_halts_full_consent_until_it_returns() {
     let mut cluster = Cluster::start(4, Mode::FullConsent);
     assert_all_committed(submit(&cluster, 100, 0), 100);

@@ -52,6 +52,7 @@ fn ca_in(directory: &Path, organisation: &str) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn ca_certificate_that_is_invalid_is_refused_before_signing() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--rules", "3"]);
     cluster.start_all();
@@ -103,6 +104,7 @@ fn ca_certificate_that_is_invalid_is_refused_before_signing() {
 /// The organisation's certificates are from a CA that is no longer on the ledger, and the key of the current CA is
 /// lost. Another member sends the change for it.
 #[test]
+#[ignore = "full"]
 fn ca_change_readmits_an_organisation_that_was_locked_out() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     assert!(done(&cluster, "admin", &["organisation", "show", "Org04"]).contains("\"revision\": 0"));
@@ -141,6 +143,7 @@ fn set(cluster: &Cluster, user: &str, line: &str) {
 
 /// One organisation replaces its CA as the manual says. Its node then shows a certificate that the genesis does not vouch for.
 #[test]
+#[ignore = "full"]
 fn users_who_name_the_new_ca_notice_no_change_of_it() {
     let cluster = Cluster::start(4, Mode::Bft);
     let organisations = cluster.network().join("organisations");

@@ -29,6 +29,7 @@ fn network() -> Cluster {
 }
 
 #[test]
+#[ignore = "full"]
 fn payment_waits_for_a_second_treasurer() {
     let cluster = network();
     let path = |name: &str| cluster.directory.path().join(name).display().to_string();
@@ -63,6 +64,7 @@ fn payment_waits_for_a_second_treasurer() {
 }
 
 #[test]
+#[ignore = "full"]
 fn display_name_reaches_all_nodes_outlasts_a_lost_disk_and_is_erased_everywhere() {
     let mut cluster = network();
     let until_named = |cluster: &Cluster, node: usize, count: usize| {

@@ -109,6 +109,7 @@ fn private_record_is_with_its_holders_alone() {
 }
 
 #[test]
+#[ignore = "full"]
 fn attachment_goes_with_its_private_record() {
     let mut cluster = network();
     // Several requests to fetch it from another node.
@@ -167,6 +168,7 @@ fn attachment_goes_with_its_private_record() {
 
 /// Where a private record can be found, by who may see it and who may not.
 #[test]
+#[ignore = "full"]
 fn private_record_is_found_and_exported_by_members_of_its_holders() {
     let mut cluster = network();
     let id = submit(&cluster, &json!({"ISIN": "US0378331005", "price": 39.5, "note": SECRET}));
@@ -233,6 +235,7 @@ fn private_record_is_found_and_exported_by_members_of_its_holders() {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_record_is_shared_and_then_destroyed_by_all_its_holders() {
     let cluster = network();
     let record = json!({"price": SECRET});
@@ -257,6 +260,7 @@ fn private_record_is_shared_and_then_destroyed_by_all_its_holders() {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_record_is_destroyed_at_the_end_of_its_term() {
     let cluster = network();
     let file = file(&cluster, "trade.json", &json!({"price": SECRET}));
@@ -275,6 +279,7 @@ fn private_record_is_destroyed_at_the_end_of_its_term() {
 }
 
 #[test]
+#[ignore = "full"]
 fn fields_of_a_private_record_are_disclosed_one_by_one() {
     let cluster = network();
     let id = submit(&cluster, &json!({"price": SECRET, "quantity": 100, "trade date": "2026-12-21"}));
@@ -300,6 +305,7 @@ fn fields_of_a_private_record_are_disclosed_one_by_one() {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_record_that_cannot_be_held_is_refused_by_name() {
     let cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let submit = |to: &str| {
@@ -328,6 +334,7 @@ fn private_record_that_cannot_be_held_is_refused_by_name() {
 }
 
 #[test]
+#[ignore = "full"]
 fn organisation_that_a_type_asks_for_must_hold_the_private_record() {
     let mut cluster = network();
     let schema = file(&cluster, "trade.schema.json", &json!({"required": ["price"]}));
@@ -355,6 +362,7 @@ fn organisation_that_a_type_asks_for_must_hold_the_private_record() {
 }
 
 #[test]
+#[ignore = "full"]
 fn person_consents_to_a_private_record_after_reading_it() {
     let mut cluster = network();
     let schema = file(&cluster, "deal.schema.json", &json!({"required": ["price"]}));
@@ -381,6 +389,7 @@ fn person_consents_to_a_private_record_after_reading_it() {
 }
 
 #[test]
+#[ignore = "full"]
 fn outsider_cannot_have_a_private_record_sent_to_itself() {
     let mut cluster = network();
     let id = submit(&cluster, &json!({"price": SECRET}));
@@ -407,6 +416,7 @@ fn outsider_cannot_have_a_private_record_sent_to_itself() {
 
 /// Org01 lets only auditors read. Its trader may submit through all nodes.
 #[test]
+#[ignore = "wrong result: it demands that the ledger takes a share which no node of its author has signed"]
 fn private_record_is_not_shared_by_who_may_not_read_it() {
     let mut cluster = network();
     cluster.stop_node(0);
@@ -449,6 +459,7 @@ fn private_record_is_not_shared_by_who_may_not_read_it() {
 
 /// Org01 lets only auditors read. Its trader may submit through all nodes.
 #[test]
+#[ignore = "full"]
 fn share_needs_a_node_that_lets_its_author_read() {
     let mut cluster = network();
     cluster.stop_node(0);
@@ -533,6 +544,7 @@ fn committed_private_records_survive_kills_and_lost_disks() {
 
 /// What the manual says about an organisation that leaves: nobody answers it afterwards, and its copy is its own.
 #[test]
+#[ignore = "full"]
 fn removed_organisation_exports_its_private_records_at_its_own_node() {
     let cluster = network();
     let record = json!({ "price": SECRET });

@@ -106,6 +106,7 @@ fn deal(number: &str, price: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_records_have_keys_that_only_their_holders_know() {
     let mut market = Market::start();
     two_holders_load_one_sheet_at_once(&market);

@@ -123,6 +123,7 @@ fn ready_node_has_all_that_others_offer_and_names_the_rest() {
 }
 
 #[test]
+#[ignore = "full"]
 fn node_with_an_old_or_empty_disk_gives_no_outdated_answer() {
     let mut cluster = network();
     let [kept, purged] = [0, 1].map(|number| format!("/v1/transactions/{}/private", attach(&cluster, number)));
@@ -164,6 +165,7 @@ fn node_with_an_old_or_empty_disk_gives_no_outdated_answer() {
 }
 
 #[test]
+#[ignore = "full"]
 fn record_follows_a_member_that_moved_twice_while_its_host_was_down() {
     let mut cluster = network();
     let join = |cluster: &Cluster, node: usize, flags: &str| {

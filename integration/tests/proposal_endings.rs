@@ -111,6 +111,7 @@ impl Office {
 }
 
 #[test]
+#[ignore = "full"]
 fn proposed_document_is_read_before_it_is_signed() {
     let office = Office::start();
     let author = Author::of(&office.0, SELLER);
@@ -140,6 +141,7 @@ fn proposed_document_is_read_before_it_is_signed() {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
     let mut office = Office::start();
     let [(signed, body), (withdrawn, _), (misfit, _)] = [1, 2, 3].map(|number| office.private_order(number));
@@ -180,6 +182,7 @@ fn private_proposal_is_with_its_holders_and_destroyed_if_it_fails() {
 }
 
 #[test]
+#[ignore = "full"]
 fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
     let office = Office::start();
     let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));
@@ -215,6 +218,7 @@ fn both_sides_are_told_why_a_proposal_ends_and_only_they_get_remarks() {
 }
 
 #[test]
+#[ignore = "full"]
 fn replacement_is_shown_only_once_the_original_is_withdrawn_on_the_ledger() {
     let office = Office::start();
     let (seller, buyer) = (Author::of(&office.0, SELLER), Author::of(&office.0, BUYER));

@@ -75,6 +75,7 @@ fn assert_webhook_arrives(cluster: &Cluster, mut minidlt: Command) {
 }
 
 #[test]
+#[ignore = "full"]
 fn commands_webhooks_and_sign_in_go_through_the_proxy() {
     let (mut cluster, port) = (Cluster::init(1, Mode::Bft), free_base_port(1));
     let (provider, sign_in) = (port + 1, port + 2);

@@ -35,6 +35,7 @@ fn start(rules: &str) -> Cluster {
 }
 
 #[test]
+#[ignore = "full"]
 fn amounts_are_compared_by_value_or_their_type_is_refused() {
     let cluster = start("5");
     let file = |name: &str| cluster.directory.path().join(format!("{name}.yaml"));
@@ -52,6 +53,7 @@ fn amounts_are_compared_by_value_or_their_type_is_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn fourth_rules_compare_them_as_text_with_a_warning() {
     let cluster = start("4");
     expect(&cluster, "admin", "record-type set bill --from plain-validation.yaml", 0, &["warning", ADVICE]);

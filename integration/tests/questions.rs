@@ -75,6 +75,7 @@ fn submit_many(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn queries_have_the_same_answers_with_different_indexes() {
     let mut cluster = Cluster::init(NODES, Mode::Bft);
     (0..NODES).for_each(|node| start(&mut cluster, node, INDEXES[node]));
@@ -256,6 +257,7 @@ fn numbers_come_out_as_they_went_in(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn export_that_is_killed_continues_and_is_complete() {
     let cluster = Cluster::start(figures::size(1, NODES), Mode::Bft);
     grow(&cluster, 400);

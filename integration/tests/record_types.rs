@@ -47,6 +47,7 @@ fn submitted(cluster: &Cluster, node: usize, of: &str, nonce: u64, content: &Val
 }
 
 #[test]
+#[ignore = "full"]
 fn record_type_enforces_schema_and_consent_of_both_parties() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let schema = json!({
@@ -159,6 +160,7 @@ fn what_is_told_and_proven(cluster: &Cluster, receipt: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn new_schema_removes_a_policy_only_in_plain_sight() {
     let cluster = Cluster::start(NODES, Mode::Bft);
     let schemas = [0, 1, 2].map(|least| {

@@ -45,6 +45,7 @@ fn interrupted(cluster: &Cluster, words: &[&str]) {
 }
 
 #[test]
+#[ignore = "full"]
 fn interrupted_submission_is_resumed_without_duplicates() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let path = trades(&cluster, "trades.csv", ROWS);
@@ -94,6 +95,7 @@ fn lost(cluster: &mut Cluster, path: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn interrupted_submission_goes_on_after_its_author_has_another_key() {
     // More than `lost` waits for.
     let rows = figures::size(2500, ROWS);
@@ -130,6 +132,7 @@ fn interrupted_submission_goes_on_after_its_author_has_another_key() {
 }
 
 #[test]
+#[ignore = "full"]
 fn corrected_file_commits_nothing_twice() {
     let cluster = Cluster::start(4, Mode::Bft);
     let schema = file(&cluster, "trade.schema.json", "{}");
@@ -156,6 +159,7 @@ fn corrected_file_commits_nothing_twice() {
 }
 
 #[test]
+#[ignore = "full"]
 fn record_file_is_checked_against_its_type_before_signing() {
     let cluster = Cluster::start(4, Mode::Bft);
     let schema = r#"{"properties": {"cusip": {"type": "string", "minLength": 9}, "qty": {"exclusiveMinimum": 0}}}"#;

@@ -80,6 +80,7 @@ fn second_pages(cluster: &Cluster) -> [(String, &'static str); 2] {
 }
 
 #[test]
+#[ignore = "full"]
 fn recovered_network_answers_as_before_and_goes_on() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_all();

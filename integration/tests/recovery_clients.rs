@@ -57,6 +57,7 @@ fn interrupt(cluster: &Cluster, commands: &[&[&str]], count: u64) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn streams_and_submissions_cross_a_recovery() {
     let mut cluster = Cluster::init_with(3, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_all();

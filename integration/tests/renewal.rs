@@ -63,6 +63,7 @@ fn newcomer(cluster: &Cluster, end: Arc<AtomicBool>) -> thread::JoinHandle<usize
 }
 
 #[test]
+#[ignore = "full"]
 fn certificate_renewal_under_load_interrupts_no_client() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let load = Load::start(&cluster, Plan::default());
@@ -104,6 +105,7 @@ fn command_after(log: &str, words: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "full"]
 fn certificate_that_expired_is_renewed_with_the_logged_command() {
     const NODE: usize = 3;
     let mut cluster = Cluster::init(NODES, Mode::Bft);
@@ -137,6 +139,7 @@ fn certificate_that_expired_is_renewed_with_the_logged_command() {
 }
 
 #[test]
+#[ignore = "full"]
 fn node_is_not_ready_while_its_certificate_is_expired() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let mut clock = match Clock::of(&cluster, 0) {

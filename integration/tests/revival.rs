@@ -207,6 +207,7 @@ impl Revival {
 }
 
 #[test]
+#[ignore = "full"]
 fn recovery_genesis_continues_with_three_nodes_in_full_consent() {
     let mut revival = halted(Mode::FullConsent, "ed25519", &[3]);
     revival.agree();
@@ -215,6 +216,7 @@ fn recovery_genesis_continues_with_three_nodes_in_full_consent() {
 }
 
 #[test]
+#[ignore = "full"]
 fn recovery_genesis_continues_with_two_nodes_in_bft() {
     let mut revival = halted(Mode::Bft, "p256", &[2, 3]);
     revival.agree();
@@ -225,6 +227,7 @@ fn recovery_genesis_continues_with_two_nodes_in_bft() {
 /// Before an admin signs, the program compares the recovery genesis with the admin's own copy of the ledger. A file
 /// that does not fit is refused.
 #[test]
+#[ignore = "full"]
 fn recovery_genesis_that_does_not_fit_is_not_signed() {
     let revival = halted(Mode::FullConsent, "secp256k1", &[3]);
     let cluster = &revival.cluster;
@@ -269,6 +272,7 @@ fn recovery_genesis_that_does_not_fit_is_not_signed() {
 
 /// A recovery genesis is not signed if it lacks blocks that the signer has, or if its time is in the future.
 #[test]
+#[ignore = "full"]
 fn recovery_genesis_that_lacks_blocks_is_not_signed() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     load(&cluster, &[], 2, 20);

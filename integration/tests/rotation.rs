@@ -71,11 +71,13 @@ pub fn every_nodes_key_is_replaced(mode: Mode) {
 }
 
 #[test]
+#[ignore = "full"]
 fn key_rotation_of_every_node_under_load_in_full_consent() {
     every_nodes_key_is_replaced(Mode::FullConsent);
 }
 
 #[test]
+#[ignore = "full"]
 fn key_rotation_stops_votes_until_the_new_key_is_installed() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let elsewhere = cluster.directory.path().join("elsewhere.key");
@@ -115,6 +117,7 @@ pub fn replace_key(cluster: &Cluster, i: usize) {
 /// The absent node knows none of the others' new keys. The first peer that it meets sends it a membership proof. The
 /// same works for a node that has only the genesis.
 #[test]
+#[ignore = "full"]
 fn key_rotation_during_absence_does_not_prevent_catching_up() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let load = Load::start(&cluster, Plan { through: &[0, 1, 2], ..Plan::default() });
@@ -136,6 +139,7 @@ fn key_rotation_during_absence_does_not_prevent_catching_up() {
 /// The absent node trusts none of the new CAs, so no peer can send it a membership proof. Its own key was replaced,
 /// too. Its operator gives it the proof as a file.
 #[test]
+#[ignore = "full"]
 fn membership_proof_readmits_a_node_after_all_cas_changed() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     done(&cluster, "admin-Org04", &["user", "change", "admin-Org04@Org04", "--gateways", "node0@Org01"]);
@@ -207,6 +211,7 @@ fn is_let_in(cluster: &Cluster, user: &str) -> bool {
 }
 
 #[test]
+#[ignore = "full"]
 fn ca_of_an_organisation_is_replaced_under_load() {
     let mut cluster = Cluster::start(NODES, Mode::Bft);
     let load = Load::start(&cluster, Plan { through: &[1, 2, 3], ..Plan::default() });
@@ -244,6 +249,7 @@ fn ca_of_an_organisation_is_replaced_under_load() {
 }
 
 #[test]
+#[ignore = "full"]
 fn node_is_suspended_and_resumed_under_load() {
     // In `full-consent` mode the node takes part in every block up to the one after its suspension. So it learns that
     // it is suspended.

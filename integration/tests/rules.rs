@@ -21,6 +21,7 @@ fn rules(cluster: &Cluster, node: usize) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
     let directory = tempfile::tempdir().expect("a directory");
     let command = |line: &str| {
@@ -62,6 +63,7 @@ fn new_network_begins_with_the_newest_rules_unless_older_ones_are_asked_for() {
 
 /// Scripts that were written when new networks began with version 1.
 #[test]
+#[ignore = "full"]
 fn rules_in_force_can_be_adopted_in_every_way() {
     let cluster = Cluster::start(NODES, Mode::Bft);
     let (adopt, endorsers) = (["rules", "adopt", "2"], ["admin-Org02", "admin-Org03"]);
@@ -84,6 +86,7 @@ fn rules_in_force_can_be_adopted_in_every_way() {
 }
 
 #[test]
+#[ignore = "full"]
 fn members_agree_on_newer_rules_and_blocks_follow_them() {
     let mut cluster = Cluster::start_with_first_rules(NODES, Mode::Bft);
     let all_know = |node| {
@@ -144,6 +147,7 @@ fn members_agree_on_newer_rules_and_blocks_follow_them() {
 }
 
 #[test]
+#[ignore = "full"]
 fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
     let mut cluster = Cluster::init_with(NODES, Mode::Bft, &["--rules", "1"]);
     (0..3).for_each(|node| cluster.start_node(node));
@@ -165,6 +169,7 @@ fn newer_rules_wait_for_a_validator_that_has_not_said_that_it_knows_them() {
 }
 
 #[test]
+#[ignore = "full"]
 fn node_stops_when_most_ledgers_have_rules_that_it_does_not_know() {
     const OLD: usize = 3;
     let mut cluster = Cluster::init(NODES, Mode::Bft);

@@ -61,6 +61,7 @@ impl Manager {
 }
 
 #[test]
+#[ignore = "full"]
 fn service_reports_readiness_and_stop_to_its_manager() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let manager = Manager::new(cluster.directory.path());
@@ -84,6 +85,7 @@ fn service_reports_readiness_and_stop_to_its_manager() {
 }
 
 #[test]
+#[ignore = "full"]
 fn service_reports_to_an_abstract_socket() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let manager = Manager::without_a_file(cluster.directory.path());
@@ -93,6 +95,7 @@ fn service_reports_to_an_abstract_socket() {
 
 /// With `runAsNonRoot`, Kubernetes starts no container whose user is a name.
 #[test]
+#[ignore = "full"]
 fn service_in_a_container_has_a_user_by_number() {
     let file = fs::read_to_string(root().join("node/Containerfile")).expect("the file");
     let user = file.lines().rev().find_map(|line| line.strip_prefix("USER ")).expect("a user");
@@ -101,6 +104,7 @@ fn service_in_a_container_has_a_user_by_number() {
 }
 
 #[test]
+#[ignore = "full"]
 fn service_journal_lines_have_levels_and_no_times() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     // A file replaces the journal's socket. A node recognises both by device and inode.
@@ -133,6 +137,7 @@ fn unit(directory: &Path, name: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "full"]
 fn service_unit_is_valid_and_has_low_exposure() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let units =

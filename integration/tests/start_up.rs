@@ -46,6 +46,7 @@ fn replace(place: &Path, from: &Path) {
 }
 
 #[test]
+#[ignore = "full"]
 fn start_up_errors_are_reported_in_one_line() {
     let mut cluster = Cluster::start(2, Mode::Bft);
     let ledger = text(&cluster.node(NODE).join("data/ledger"));
@@ -148,6 +149,7 @@ fn data_of_another(cluster: &mut Cluster) {
 
 /// Each of a node's directories may be a disk of its own, or have what an operator left there.
 #[test]
+#[ignore = "full"]
 fn foreign_entries_in_a_nodes_directories_are_left_alone() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     assert_eq!(cluster.stop_node(0), 0);

@@ -25,6 +25,7 @@ fn says(cluster: &Cluster, script: &str, parts: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn statements_prove_a_past_period_after_pruning_new_validators_and_a_recovery() {
     let mut cluster = Cluster::init_with(4, Mode::Bft, &["--keys", "ed25519"]);
     cluster.configure(0, "prune_after_seconds: 1\n");

@@ -35,6 +35,7 @@ fn on_terminal(cluster: &Cluster, words: &str) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn control_characters_of_others_are_escaped_and_programs_get_the_same_values() {
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--keys", "ed25519"]);
     cluster.start_all();

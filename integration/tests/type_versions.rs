@@ -107,16 +107,19 @@ fn second_order() -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn public_records_keep_their_version_until_they_are_upgraded() {
     change_the_type(Market::start(false));
 }
 
 #[test]
+#[ignore = "full"]
 fn private_records_keep_their_version_until_they_are_upgraded() {
     change_the_type(Market::start(true));
 }
 
 #[test]
+#[ignore = "full"]
 fn author_and_signers_see_the_same_plan_until_it_is_overtaken() {
     let market = Market::start(false);
     market.load(BANK, "delivery", "id,kg A,1 B,9");

@@ -75,6 +75,7 @@ impl Office {
 }
 
 #[test]
+#[ignore = "full"]
 fn signers_see_the_powers_and_acts_of_an_authority() {
     let mut cluster = Cluster::init_from(NETWORK, 1, Mode::Bft);
     cluster.start_all();

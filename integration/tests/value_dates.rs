@@ -21,6 +21,7 @@ moves: [{book: clearing, asset: EUR, from: /of, to: Org01, amount: /sum, forced:
 "#;
 
 #[test]
+#[ignore = "full"]
 fn month_is_listed_closed_and_proven_by_value_date() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let write = |name: &str, text: &str| fs::write(cluster.directory.path().join(name), text).expect("written");

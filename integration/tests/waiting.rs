@@ -7,6 +7,7 @@ use minidlt_integration::{Cluster, Foreground, Mode, PATIENCE, program};
 const NETWORK: &str = "{organisations: [Org01], nodes: [{organisation: Org01}]}";
 
 #[test]
+#[ignore = "full"]
 fn commands_say_what_they_wait_for() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let url = format!("https://{}", silent.local_addr().expect("its address"));

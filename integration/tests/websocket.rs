@@ -16,6 +16,7 @@ pub fn python() -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn websocket_client_gets_every_block_once_in_order() {
     let cluster = Cluster::start(4, Mode::Bft);
     // The load has no end of its own, so the client reaches every height that it waits for.
@@ -34,6 +35,7 @@ fn websocket_client_gets_every_block_once_in_order() {
 }
 
 #[test]
+#[ignore = "full"]
 fn websocket_client_gets_ids_of_blocks_beyond_its_limit() {
     let cluster = Cluster::start(1, Mode::Bft);
     let trader = Author::of(&cluster, "trader");

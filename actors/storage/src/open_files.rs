@@ -16,6 +16,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "ci"]
     fn files_within_the_bound_are_opened_once() {
         let (directory, mut options) = (tempfile::tempdir().unwrap(), Options::default());
         options.create_if_missing(true);

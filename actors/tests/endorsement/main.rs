@@ -265,6 +265,7 @@ async fn endorsement_with_a_former_key_is_asked_for_again() {
 }
 
 #[actix_rt::test]
+#[ignore = "ci"]
 async fn endorsement_requests_are_batched_and_limited_for_each_user() {
     const SHARE: usize = 4_096;
     let mut world = World::new(Options { policy: peer(2), ..Options::default() }).await;

@@ -72,6 +72,7 @@ async fn cut_of_any_kind_is_followed_by_a_fast_recovery() {
 }
 
 #[actix_rt::test]
+#[ignore = "ci"]
 async fn cut_of_any_length_is_followed_by_a_fast_recovery() {
     let lengths = [300, 1_000, 1_700, 2_100, 2_600, 3_300, 4_500].map(Duration::from_millis);
     join_all(lengths.map(|length| cut(BOTH_WAYS, length))).await;

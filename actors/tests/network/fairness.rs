@@ -100,6 +100,7 @@ async fn votes_take(flood_of: Option<Flood>) -> [Duration; 2] {
 }
 
 #[actix_rt::test]
+#[ignore = "ci"]
 async fn votes_are_not_delayed_by_a_node_that_floods() {
     fn text(bytes: usize) -> Content {
         Content::Text("x".repeat(bytes))

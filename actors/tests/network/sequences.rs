@@ -419,6 +419,7 @@ fn heard_of(network: &Network, content: Content) -> Delivery {
 }
 
 #[actix_rt::test]
+#[ignore = "ci"]
 async fn random_messages_are_received_or_counted_once() {
     let mut course = Course::begin(seed::random()).await;
     for sequence in 0..sequences(SEQUENCES) {

@@ -54,6 +54,7 @@ fn fixed_seeds_keep_the_promises_and_reach_every_operation() {
 
 /// Rules 4 never change, so this tests the generator and the checkers.
 #[test]
+#[ignore = "long"]
 fn random_search_finds_the_faults_of_rules_4() {
     let mut wanted = vec![
         KnownFault::MajorityBecomesIssuer,
@@ -122,6 +123,7 @@ fn saved_faults_end_whenever_rules_5_are_adopted() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn failure_repeats_from_its_seed_and_shrinks_to_a_short_story() {
     let mut search = Search { rules: Some(4), ..Search::default() };
     let veto = |simulation: &Simulation| {

@@ -103,6 +103,7 @@ fn follow(cluster: &Cluster, nodes: &[String], after: Option<Position>) -> (Resu
 }
 
 #[test]
+#[ignore = "full"]
 fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
     let cluster = Cluster::start(1, Mode::Bft);
     // Block 1 has a record, and block 3 a change.
@@ -152,6 +153,7 @@ fn follower_hands_out_no_lie_and_follows_a_change_of_validators() {
 }
 
 #[test]
+#[ignore = "full"]
 fn follower_only_warns_of_a_recovery_while_the_chain_can_go_on() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     commit_one(&cluster, 0, 1);
@@ -181,6 +183,7 @@ fn follower_only_warns_of_a_recovery_while_the_chain_can_go_on() {
 }
 
 #[test]
+#[ignore = "full"]
 fn follower_leaves_a_node_that_lags_and_does_not_call_it_complete() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     assert_eq!(cluster.stop_node(3), 0);

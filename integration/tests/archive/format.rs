@@ -22,6 +22,7 @@ fn rewrite(from: &Path, to: &Path, forged: Option<u64>) {
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_of_the_first_format_is_read_and_written_alike() {
     let directory = tempfile::tempdir().unwrap();
     let at = |name: &str| directory.path().join(name);

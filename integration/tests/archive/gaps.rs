@@ -45,6 +45,7 @@ fn save_at_liar(cluster: &Cluster, lie: fn(&mut [ArchivedContent]), flags: &str,
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_names_and_fills_its_gaps_and_restores_around_bad_files() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let here = cluster.directory.path().to_owned();

@@ -80,6 +80,7 @@ fn gauge(metrics: &str, name: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let [kept, other, metrics] = ["kept", "other", "archive.prom"].map(|name| place(&cluster, name));
@@ -114,6 +115,7 @@ fn archive_is_equal_from_all_nodes_and_is_kept_up_when_one_fails() {
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_goes_on_across_a_recovery() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let save = |cluster: &Cluster, code, part: &str| expect(cluster, Some("trader"), "archive backup", code, part);

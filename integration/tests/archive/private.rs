@@ -38,6 +38,7 @@ pub fn submit(cluster: &Cluster, number: &str, flags: &str) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
     let mut cluster = start_holder();
     let here = cluster.directory.path().to_owned();
@@ -104,6 +105,7 @@ fn archive_brings_back_private_records_but_not_purged_or_expired_ones() {
 }
 
 #[test]
+#[ignore = "full"]
 fn archive_leaves_out_only_what_all_own_nodes_have_lost() {
     let network = "organisations: [Org01]\nnodes: [{organisation: Org01}, {organisation: Org01}]\nusers:\n\
                    - {name: admin, organisation: Org01, roles: [admin]}\n\

@@ -167,6 +167,7 @@ fn replace_disk(cluster: &mut Cluster, node: usize) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn manual_recovery_loses_nothing_with_one_disk_each_in_turn_all_or_a_host() {
     let mut cluster = network();
     // These two are on one disk each.

@@ -43,6 +43,7 @@ fn start_owner(cluster: &mut Cluster) {
 }
 
 #[test]
+#[ignore = "full"]
 fn authority_acts_while_the_node_of_the_owner_is_down() {
     let cluster = &mut Cluster::init_from(NETWORK, 2, Mode::Bft);
     cluster.change_genesis(|genesis| {

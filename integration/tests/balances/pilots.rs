@@ -23,6 +23,7 @@ const IN_STEP: &str = r#"
 "#;
 
 #[test]
+#[ignore = "full"]
 fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
     let directory = tempfile::tempdir().expect("a directory");
     let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("pool/node{node}/node.pid"))));
@@ -56,6 +57,7 @@ fn clearing_example_shows_a_debt_nets_a_ring_and_keeps_a_closed_month() {
 }
 
 #[test]
+#[ignore = "full"]
 fn tour_leaves_a_shortfall_that_the_python_example_settles_once() {
     let directory = tempfile::tempdir().expect("a directory");
     let _nodes = [0, 1, 2, 3].map(|node| PidFile(directory.path().join(format!("accounts/node{node}/node.pid"))));
@@ -124,6 +126,7 @@ fn start_registry(is_private: bool) -> Cluster {
 }
 
 #[test]
+#[ignore = "full"]
 fn registry_withdraws_an_over_issue_freezes_an_account_and_expires_certificates() {
     for is_private in [false, true] {
         let cluster = start_registry(is_private);

@@ -4,6 +4,7 @@ use super::*;
 
 /// As `private_books_work_as_public_ones`, which demands that the circle of trades stays open.
 #[test]
+#[ignore = "ci"]
 fn private_books_settle_as_public_ones() {
     let mut market = Market::start(true);
     bad_rows_move_nothing(&market);
@@ -69,6 +70,7 @@ sale:
 ";
 
 #[test]
+#[ignore = "full"]
 fn ring_settles_and_asset_is_resold_without_showing_others_the_records() {
     let mut cluster = Cluster::init_from(TWO_KEEPER_NODES, 5, Mode::Bft);
     let yaml = |text| yaml_serde::from_str::<Value>(text).expect("YAML");

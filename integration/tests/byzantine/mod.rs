@@ -55,6 +55,7 @@ fn compare_all(mut cluster: Cluster, memory: &Memory, byzantine: Option<usize>) 
 }
 
 #[test]
+#[ignore = "full"]
 fn byzantine_messages_are_counted_and_do_no_harm() {
     let (cluster, load) = honest_three();
     let mut byzantine = ByzantineNode::among(&cluster);
@@ -72,6 +73,7 @@ fn byzantine_messages_are_counted_and_do_no_harm() {
 }
 
 #[test]
+#[ignore = "full"]
 fn byzantine_answers_do_not_prevent_catching_up() {
     let (mut cluster, load) = honest_three();
     catching_up::lie(&mut cluster, &load);

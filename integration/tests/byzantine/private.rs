@@ -81,6 +81,7 @@ fn count(cluster: &Cluster, reason: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "full"]
 fn byzantine_gateway_has_nothing_kept_that_the_author_did_not_sign() {
     let (mut cluster, byzantine) = network();
     let (_, transaction) = record(&cluster, 1, &content(1));
@@ -115,6 +116,7 @@ fn byzantine_gateway_has_nothing_kept_that_the_author_did_not_sign() {
 }
 
 #[test]
+#[ignore = "full"]
 fn byzantine_holder_cannot_pass_off_a_content_nor_get_that_of_others() {
     let (mut cluster, byzantine) = network();
     done(&cluster, "admin-Org02", &["user", "change", "admin-Org02@Org02", "--roles", "admin,submitter"]);

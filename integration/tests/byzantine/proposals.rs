@@ -325,6 +325,7 @@ fn proposes_two(cluster: &Cluster, counts: &Counts, byzantine: &ByzantineNode, p
 }
 
 #[test]
+#[ignore = "full"]
 fn block_of_another_round_waits_for_its_polka() {
     let (mut cluster, _load) = honest_three();
     let (byzantine, [node, second, third]) = (ByzantineNode::among(&cluster), HONEST);

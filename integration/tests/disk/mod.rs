@@ -34,6 +34,7 @@ fn limited(blocks: &str) -> [&str; 5] {
 }
 
 #[test]
+#[ignore = "full"]
 fn disk_write_failure_stops_the_node_and_it_recovers() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     (0..VICTIM).for_each(|i| cluster.start_node(i));
@@ -83,6 +84,7 @@ fn the_signers_log_cannot_grow(cluster: &mut Cluster, author: &Author) {
 }
 
 #[test]
+#[ignore = "full"]
 fn disk_full_stops_the_node_and_it_recovers() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let disk = match SmallDisk::at(&cluster.node(VICTIM).join("data")) {
@@ -111,6 +113,7 @@ fn disk_full_stops_the_node_and_it_recovers() {
 }
 
 #[test]
+#[ignore = "full"]
 fn disk_that_runs_short_is_reported_without_flooding_the_log() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let disk = match SmallDisk::at(&cluster.node(0).join("data")) {

@@ -8,6 +8,7 @@ use super::{copy, disk::Disk, points};
 use crate::archive::{commit_one, fill_a_segment, read_all, segments};
 
 #[test]
+#[ignore = "full"]
 fn fault_while_archiving_loses_nothing() {
     let cluster = Cluster::start(1, Mode::Bft);
     let [archive, before] = ["archive", "before"].map(|name| cluster.directory.path().join(name));

@@ -223,6 +223,7 @@ fn verified(cluster: &Cluster, node: usize) -> usize {
 }
 
 #[test]
+#[ignore = "full"]
 fn single_node_keeps_committed_records_after_any_disk_fault() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let data = cluster.node(0).join("data");
@@ -254,6 +255,7 @@ fn single_node_keeps_committed_records_after_any_disk_fault() {
 /// The sync of a batch of votes fails, or the node is killed before it. The started node finds the batch in memory, but
 /// a power failure could still take it away. So the file must be written again before anything is added to it.
 #[test]
+#[ignore = "full"]
 fn unsynced_votes_are_written_again_before_the_node_goes_on() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let mut disk = match Disk::under(&cluster.node(0).join("data")) {
@@ -281,6 +283,7 @@ fn unsynced_votes_are_written_again_before_the_node_goes_on() {
 
 /// On NFS, an exclusive lock needs a file that is open for writing. The library refuses others, as NFS does.
 #[test]
+#[ignore = "full"]
 fn ledger_is_restored_on_nfs() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let data = cluster.node(0).join("data");
@@ -327,6 +330,7 @@ fn start(cluster: &mut Cluster, node: usize, disk: &Disk, fault: Option<(usize, 
 
 /// The other three nodes continue. What the node reported and voted before the fault still binds it afterwards.
 #[test]
+#[ignore = "full"]
 fn node_of_four_never_equivocates_after_any_disk_fault() {
     const VICTIM: usize = 3;
     let mut cluster = Cluster::init(4, Mode::Bft);

@@ -31,6 +31,7 @@ pub fn wait_shown(cluster: &Cluster, id: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn fault_while_archiving_private_records_loses_none() {
     let cluster = start_holder();
     let [archive, before] = ["backup", "before"].map(|name| cluster.directory.path().join(name));
@@ -70,6 +71,7 @@ fn fault_while_archiving_private_records_loses_none() {
 }
 
 #[test]
+#[ignore = "full"]
 fn fault_while_restoring_private_records_loses_none() {
     let mut cluster = start_holder();
     let (here, node) = (cluster.directory.path().to_owned(), cluster.node(0));
@@ -110,6 +112,7 @@ fn fault_while_restoring_private_records_loses_none() {
 
 /// `restore` opens the vault as a node does, and ends by itself. Its archive lacks the record.
 #[test]
+#[ignore = "full"]
 fn fault_while_changing_the_wrapping_key_loses_no_record() {
     let mut cluster = start_holder();
     let (here, data) = (cluster.directory.path().to_owned(), cluster.node(0).join("data"));

@@ -47,6 +47,7 @@ fn of_pruning(changes: &[Change]) -> Option<std::ops::RangeInclusive<usize>> {
 }
 
 #[test]
+#[ignore = "full"]
 fn single_node_answers_the_same_after_any_disk_fault_while_it_prunes() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let (data, saved) = (cluster.node(0).join("data"), cluster.directory.path().join("saved"));

@@ -14,6 +14,7 @@ use super::{
 const POINTS: usize = 8;
 
 #[test]
+#[ignore = "full"]
 fn restore_can_be_repeated_after_any_disk_fault() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let (node, copy) = (cluster.node(0), cluster.directory.path().join("copy"));

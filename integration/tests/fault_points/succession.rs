@@ -22,6 +22,7 @@ const POINTS_OF_HANDOVER: usize = 3;
 const POINTS_OF_START: usize = 1;
 
 #[test]
+#[ignore = "full"]
 fn recovery_loses_nothing_after_any_disk_fault() {
     // With these rules, it also leaves a copy for earlier releases.
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "2"]);

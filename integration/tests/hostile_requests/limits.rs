@@ -409,6 +409,7 @@ fn health_port(site: &mut Site) {
 }
 
 #[test]
+#[ignore = "full"]
 fn every_limit_of_the_page_has_its_trial() {
     let page = fs::read_to_string(root().join("node/docs/reference/limits.md")).expect("the page");
     let api = page.split("\n## ").find(|part| part.starts_with("API\n")).expect("the limits of the API");
@@ -418,6 +419,7 @@ fn every_limit_of_the_page_has_its_trial() {
 }
 
 #[test]
+#[ignore = "full"]
 fn limits_hold_at_ten_times_their_size() {
     rlimit::increase_nofile_limit(16_384).expect("room for the crowds");
     let mut site = Site::start();

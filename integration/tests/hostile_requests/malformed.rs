@@ -203,6 +203,7 @@ impl Attack {
 }
 
 #[test]
+#[ignore = "full"]
 fn no_port_speaks_http2() {
     let (mut cluster, sign_in) = (Cluster::init(1, Mode::Bft), free_base_port(1));
     cluster.configure(0, &format!("sign_in: {{address: '127.0.0.1:{sign_in}'}}\n"));
@@ -217,6 +218,7 @@ fn no_port_speaks_http2() {
 }
 
 #[test]
+#[ignore = "full"]
 fn nothing_that_is_sent_to_a_port_harms_the_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     cluster.kill_node(IMPERSONATED);

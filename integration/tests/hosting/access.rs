@@ -10,6 +10,7 @@ use serde_json::json;
 use super::{DAIRY, FARM, SECRET, ask_host, eventually, network, offline, submit};
 
 #[test]
+#[ignore = "full"]
 fn neither_the_signer_of_a_purge_nor_a_replaced_admin_reads_what_the_host_keeps() {
     let cluster = &network();
     let invoice = json!({"number": "INV-1", "seller": "Dairy", "buyer": "Farm", "note": SECRET});

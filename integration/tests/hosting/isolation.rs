@@ -98,6 +98,7 @@ fn revealing<'a>(
 }
 
 #[test]
+#[ignore = "full"]
 fn no_route_shows_a_member_what_another_on_its_host_holds() {
     let cluster = &network();
     trade(cluster);

@@ -104,6 +104,7 @@ fn has_its_records(cluster: &Cluster, user: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn hosted_member_moves_to_another_host_and_to_its_own_node() {
     let cluster = &network();
     trade(cluster);
@@ -157,6 +158,7 @@ fn hosted_member_moves_to_another_host_and_to_its_own_node() {
 }
 
 #[test]
+#[ignore = "full"]
 fn programs_act_for_a_hosted_member() {
     let cluster = &network();
     let python = "import minidlt, sys
@@ -177,6 +179,7 @@ await ledger.close();";
 }
 
 #[test]
+#[ignore = "full"]
 fn older_rules_have_no_requests() {
     let mut cluster = Cluster::init_with(1, Mode::Bft, &["--rules", "3"]);
     cluster.start_all();

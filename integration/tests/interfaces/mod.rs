@@ -84,6 +84,7 @@ fn interfaces_have_all_of_the_api_of_each_release() {
 }
 
 #[test]
+#[ignore = "tools: needs Python and Node.js"]
 fn interfaces_have_all_of_the_clients_of_each_release() {
     let (scripts, clients) = (root().join("integration/tests/interfaces"), root().join("node/clients"));
     let in_python =

@@ -145,6 +145,7 @@ fn check_events(receiver: &mut Receiver) {
 }
 
 #[test]
+#[ignore = "full"]
 fn copies_of_a_public_book_have_its_controls_and_dates() {
     let site = copies_follow_the_authority(None);
     let long = "1000000000000000000.01";
@@ -154,6 +155,7 @@ fn copies_of_a_public_book_have_its_controls_and_dates() {
 }
 
 #[test]
+#[ignore = "full"]
 fn copies_of_a_private_book_have_its_controls_and_dates() {
     let site = copies_follow_the_authority(Some("Org01"));
     site.expect(&["sql", "select * from ledger_controls"], 0, "private books are left out: clearing");

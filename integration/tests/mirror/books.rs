@@ -77,6 +77,7 @@ pub fn shipment(id: &str, kg: f64, to: &str, status: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn mirror_has_movements_and_exact_balances() {
     let site = Site::start(json!({}));
     definitions().into_iter().for_each(|change| site.change(change));
@@ -116,6 +117,7 @@ fn mirror_has_movements_and_exact_balances() {
 
 /// Org01 is the keeper, Org02 a party, and Org03 a reader.
 #[test]
+#[ignore = "full"]
 fn mirror_has_private_balances_only_where_it_has_all_movements() {
     let cluster = Cluster::init(3, Mode::Bft);
     cluster.change_genesis(|genesis| genesis.users.iter_mut().for_each(|user| user.roles.extend([Role::Submitter])));

@@ -9,6 +9,7 @@ use super::{POSTGRES, SQLITE, Site};
 use crate::archive::{expect, make_recovery};
 
 #[test]
+#[ignore = "full"]
 fn mirror_has_revisions_links_members_and_events_across_a_recovery() {
     let schema = json!({"properties": {"number": {"type": "string"}, "kg": {"type": "number"}}});
     let mut site =

@@ -13,6 +13,7 @@ use super::{POSTGRES, SQLITE, Site, expect};
 use crate::clients::python_client;
 
 #[test]
+#[ignore = "full"]
 fn mirror_works_with_a_pooler_several_hosts_and_read_only_readers() {
     let mut site = Site::start(json!({"note": {"schema": true}}));
     site.record("note", json!([{"text": "first"}]));

@@ -20,6 +20,7 @@ fn site() -> Site {
 }
 
 #[test]
+#[ignore = "full"]
 fn unfit_database_is_refused_in_one_line() {
     let mut site = site();
     site.server.administer("create database latin owner analyst encoding 'LATIN1' locale 'C' template template0");
@@ -70,6 +71,7 @@ fn unfit_database_is_refused_in_one_line() {
 }
 
 #[test]
+#[ignore = "full"]
 fn mirror_waits_for_its_database_and_for_another_mirror() {
     let mut site = site();
     let address = format!("127.0.0.1:{}", free_base_port(1));
@@ -102,6 +104,7 @@ fn mirror_waits_for_its_database_and_for_another_mirror() {
 }
 
 #[test]
+#[ignore = "full"]
 fn mirror_waits_for_room_on_its_disk() {
     let site = site();
     let directory = tempfile::tempdir().expect("a directory");
@@ -130,6 +133,7 @@ fn mirror_waits_for_room_on_its_disk() {
 }
 
 #[test]
+#[ignore = "full"]
 fn edits_by_hand_are_found_and_mended_and_lies_are_not_copied() {
     let site = site();
     site.cluster.wait_agreed();

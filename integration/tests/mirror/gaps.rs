@@ -107,6 +107,7 @@ impl Seller {
 }
 
 #[test]
+#[ignore = "full"]
 fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
     let mut seller = Seller::start();
     seller.load("A,Org03,a C,Org03,a", 0, "2 new");
@@ -184,6 +185,7 @@ fn answers_name_a_lost_record_until_it_is_written_off_or_arrives() {
 }
 
 #[test]
+#[ignore = "full"]
 fn balance_in_sql_is_right_or_an_error() {
     let site = Site::start(json!({}));
     definitions().into_iter().chain(private_definitions(&[])).for_each(|change| site.change(change));

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::{POSTGRES, SQLITE, Site};
 
 #[test]
+#[ignore = "full"]
 fn every_row_is_there_once_after_mirror_and_database_were_killed() {
     let (kills, mut random) = (figures::knob("TEST_MIRROR_KILLS", 3), Random::seeded());
     let mut site = Site::start(json!({}));

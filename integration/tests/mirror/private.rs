@@ -10,6 +10,7 @@ use super::{POSTGRES, SQLITE, Site, expect};
 use crate::private::is_somewhere;
 
 #[test]
+#[ignore = "full"]
 fn private_records_are_copied_on_request_and_deleted_in_time() {
     let schema = json!({"properties": {"number": {"type": "string"}, "terms": {"type": "string"}}});
     let cluster = Cluster::init(2, Mode::Bft);
@@ -98,6 +99,7 @@ fn private_records_are_copied_on_request_and_deleted_in_time() {
 }
 
 #[test]
+#[ignore = "full"]
 fn private_batches_are_copied_with_keys_holders_and_links() {
     let schema =
         json!({"properties": {"number": {"type": "string"}, "seller": {"type": "string"}, "deal": {"type": "string"}}});

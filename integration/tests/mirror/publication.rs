@@ -23,6 +23,7 @@ const WITHOUT_IDENTITY: &str = "select tablename from pg_publication_tables join
     where relreplident <> 'f' and not exists (select 1 from pg_index where indrelid = c.oid and indisprimary)";
 
 #[test]
+#[ignore = "full"]
 fn published_database_gets_a_new_mirror_and_migrates_an_old_one() {
     let site = Site::start(json!({"fee": {"schema": {"properties": {"amount": {"type": "number"}}}}}));
     site.record("fee", json!([{"amount": 27}]));
@@ -55,6 +56,7 @@ fn assert_cash_is_unknown(site: &Site) {
 }
 
 #[test]
+#[ignore = "full"]
 fn upgrade_asks_nothing_of_subscribers_or_standbys() {
     let mut site = upgraded_with_gap();
     site.server.become_standby();
@@ -62,6 +64,7 @@ fn upgrade_asks_nothing_of_subscribers_or_standbys() {
 }
 
 #[test]
+#[ignore = "full"]
 fn replicas_learn_of_gaps_once_their_table_is_logged() {
     let mut site = upgraded_with_gap();
     site.server.query("alter table ledger_private_gaps set logged");

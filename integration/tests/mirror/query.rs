@@ -7,6 +7,7 @@ use super::Site;
 use crate::clients::python_client;
 
 #[test]
+#[ignore = "full"]
 fn query_sums_exactly_writes_each_format_and_changes_nothing() {
     let schema = json!({"properties": {"name": {"type": "string"}, "amount": {"type": "number"}}});
     let mut site = Site::start(json!({"fee": {"schema": schema}}));
@@ -57,6 +58,7 @@ fn query_sums_exactly_writes_each_format_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "full"]
 fn query_compares_times_as_instants_and_amounts_as_numbers() {
     let text = |format| json!({"type": "string", "format": format});
     let fields = json!({"sold": text("date-time"), "amount": text("decimal"), "kg": {"type": "number"}, "code": {"type": "string"}, "lines": {}});

@@ -18,6 +18,7 @@ fn set_type(site: &Site, name: &str, revision: Option<u64>, properties: Value) {
 }
 
 #[test]
+#[ignore = "full"]
 fn odd_values_and_names_stop_no_mirror() {
     let site = Site::start(json!({"odd": {"schema": true}}));
     // Hardly compressible, and far more than an entry of an index holds.
@@ -122,6 +123,7 @@ fn decimal_texts_are_numbers(site: &Site) {
 }
 
 #[test]
+#[ignore = "full"]
 fn changed_type_breaks_no_view_of_users_and_waits_for_no_reader() {
     let site =
         Site::start(json!({"lot": {"schema": schema(json!({"kg": {"type": "number"}, "note": {"type": "string"}}))}}));
@@ -147,6 +149,7 @@ fn changed_type_breaks_no_view_of_users_and_waits_for_no_reader() {
 }
 
 #[test]
+#[ignore = "full"]
 fn reference_that_was_never_checked_stops_no_mirror() {
     let site = Site::start(json!({"lot": {"schema": true, "keyed": {"key": ["number"]}}}));
     site.commit("trader", json!({"revise": [{"type": "lot", "content": {"number": "A", "of": "x\0"}}]}));
@@ -158,6 +161,7 @@ fn reference_that_was_never_checked_stops_no_mirror() {
 }
 
 #[test]
+#[ignore = "full"]
 fn block_with_many_tiny_records_is_written_in_parts() {
     let site = Site::start(json!({}));
     let author = Author::of(&site.cluster, "trader");

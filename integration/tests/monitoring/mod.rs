@@ -29,6 +29,7 @@ fn text(value: &Value) -> &str {
 }
 
 #[test]
+#[ignore = "full"]
 fn monitoring_alerts_fire_when_they_should_and_say_what_to_do() {
     run(Command::new("promtool").args(["test", "rules"]).arg(root().join(CASES)));
     let (file, cases): (Value, _) = (yaml_serde::from_str(&read(RULES)).expect("YAML"), read(CASES));
@@ -40,6 +41,7 @@ fn monitoring_alerts_fire_when_they_should_and_say_what_to_do() {
 
 /// Prometheus has the settings of the manual. One of the four nodes is down, so that there is something to show.
 #[test]
+#[ignore = "full"]
 fn monitoring_rules_and_dashboard_fit_what_a_cluster_serves() {
     let mut cluster = Cluster::init(4, Mode::Bft);
     let page = read("node/docs/operate/monitoring.md");

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::{BANK, BUYER, LOAD, Market, SELLER, USERS};
 
 #[test]
+#[ignore = "full"]
 fn party_that_is_no_member_and_public_record_are_refused() {
     let market = Market::start();
     market.sheet("A,Org02,open B,Org09,open");
@@ -34,6 +35,7 @@ fn party_that_is_no_member_and_public_record_are_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn holder_that_is_down_delays_only_its_own_rows() {
     let mut market = Market::start();
     market.0.kill_node(BANK);
@@ -46,6 +48,7 @@ fn holder_that_is_down_delays_only_its_own_rows() {
 }
 
 #[test]
+#[ignore = "full"]
 fn user_who_may_not_read_is_refused() {
     let mut market = Market::start();
     market.0.kill_node(SELLER);
@@ -59,6 +62,7 @@ fn user_who_may_not_read_is_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn one_key_for_two_sets_of_holders_is_refused() {
     let market = Market::start();
     market.sheet("A,Org02,open A,Org03,open");

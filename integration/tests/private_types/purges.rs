@@ -28,6 +28,7 @@ fn has(market: &Market, who: usize, ids: &[String], count: usize) {
 }
 
 #[test]
+#[ignore = "full"]
 fn former_holder_keeps_its_revisions_until_it_purges_them() {
     let mut market = Market::start();
     market.load("A,Org02,NOTE-agreed", &["1 new"]);

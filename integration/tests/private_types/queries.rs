@@ -20,6 +20,7 @@ with connect(sys.argv[1], ssl=context, proxy=None) as stream:
 ";
 
 #[test]
+#[ignore = "full"]
 fn search_finds_one_row_of_a_batch() {
     let market = Market::start();
     market.load("A,Org02,open B,Org02,paid C,Org02,open", &["3 new"]);
@@ -31,6 +32,7 @@ fn search_finds_one_row_of_a_batch() {
 }
 
 #[test]
+#[ignore = "full"]
 fn stream_has_private_revisions_only_for_a_holder_that_asks() {
     let market = Market::start();
     for (number, flags) in [("hidden", " --private-to Org02"), ("public", "")] {

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::{BANK, BUYER, Market, READER, SELLER, rules, schema};
 
 #[test]
+#[ignore = "full"]
 fn reader_that_is_down_blocks_nothing_and_proves_that_it_caught_up() {
     let mut market = Market::start();
     market.0.kill_node(READER);
@@ -22,6 +23,7 @@ fn reader_that_is_down_blocks_nothing_and_proves_that_it_caught_up() {
 }
 
 #[test]
+#[ignore = "full"]
 fn added_reader_gets_nothing_until_all_holders_accept() {
     let market = Market::start();
     let mut file = rules(&["Org03", "Org04"]);
@@ -44,6 +46,7 @@ fn added_reader_gets_nothing_until_all_holders_accept() {
 }
 
 #[test]
+#[ignore = "full"]
 fn reader_reports_what_it_lacks_until_a_holder_is_back() {
     let mut market = Market::start();
     market.0.kill_node(READER);

@@ -52,6 +52,7 @@ fn said(output: &Output, what: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "full"]
 fn ledger_with_a_flipped_bit_is_detected_or_unaffected() {
     let mut random = Random::seeded();
     let (mut cluster, _) = committed_trades();
@@ -130,6 +131,7 @@ fn any_byte<'a>(random: &mut Random, files: &'a [(PathBuf, usize)]) -> (&'a Path
 }
 
 #[test]
+#[ignore = "full"]
 fn receipt_that_was_edited_is_refused() {
     let mut random = Random::seeded();
     let (cluster, receipts) = committed_trades();

@@ -25,6 +25,7 @@ const KINDS: [(&str, &str, &str, &str); 4] = [
 ];
 
 #[test]
+#[ignore = "full"]
 fn state_proofs_cover_present_and_absent_keys_and_detect_edits() {
     let mut random = Random::seeded();
     let cluster = Cluster::start(4, Mode::Bft);

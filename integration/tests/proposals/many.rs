@@ -56,6 +56,7 @@ fn keep(cluster: &Cluster, lines: &[String]) {
 }
 
 #[test]
+#[ignore = "full"]
 fn handovers_become_one_proposal_for_each_receiver() {
     let cluster = network();
     write_sheet(&cluster, 40, 1);
@@ -98,6 +99,7 @@ fn handovers_become_one_proposal_for_each_receiver() {
 }
 
 #[test]
+#[ignore = "full"]
 fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
     let cluster = network();
     write_sheet(&cluster, 40, 1);
@@ -130,6 +132,7 @@ fn handovers_with_a_proposal_each_are_signed_at_once_but_for_one() {
 }
 
 #[test]
+#[ignore = "full"]
 fn handover_is_proposed_with_a_document_for_all() {
     let cluster = network();
     let file = |name: &str| cluster.directory.path().join(name);

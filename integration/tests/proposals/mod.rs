@@ -52,6 +52,7 @@ fn following(cluster: &Cluster, user: &str) -> Command {
 }
 
 #[test]
+#[ignore = "full"]
 fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let mut seen = Foreground::start(following(&cluster, "admin-Org04"));
@@ -79,6 +80,7 @@ fn admins_sign_at_their_own_nodes_while_that_of_the_author_is_down() {
 }
 
 #[test]
+#[ignore = "full"]
 fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
     let cluster = Cluster::start(4, Mode::Bft);
     let id = propose(&cluster, "one");
@@ -95,6 +97,7 @@ fn signature_with_another_key_than_that_on_the_ledger_is_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
     let cluster = Cluster::start_with_first_rules(2, Mode::Bft);
     let id = propose(&cluster, "one");
@@ -123,6 +126,7 @@ fn proposals_under_earlier_rules_wait_a_day_and_refuse_what_came_later() {
 }
 
 #[test]
+#[ignore = "full"]
 fn withdrawn_proposal_comes_back_from_no_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     let (first, second) = (propose(&cluster, "one"), propose(&cluster, "two"));

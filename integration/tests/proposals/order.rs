@@ -102,6 +102,7 @@ impl Offices {
 }
 
 #[test]
+#[ignore = "full"]
 fn confidential_order_is_declined_replaced_and_signed_ten_days_later() {
     let cluster = Cluster::init(4, Mode::Bft);
     let clock = match Clock::of(&cluster, 0) {

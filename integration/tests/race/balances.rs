@@ -28,6 +28,7 @@ const OPENING_CENTS: i64 = 10_000_000;
 const RECENT: usize = 40;
 
 #[test]
+#[ignore = "full"]
 fn no_amount_is_spent_twice_while_nodes_are_killed() {
     let (target, mut random) = (figures::knob("TEST_RACE_MOVES", 3_000) as usize, Random::seeded());
     let book = json!({"decimals": 2, "issue": {"organisation": "Org01", "role": "submitter"}});

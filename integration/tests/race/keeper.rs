@@ -231,6 +231,7 @@ fn replay(cluster: &Cluster, model: &mut Model, racers: &[Racer]) {
 }
 
 #[test]
+#[ignore = "full"]
 fn no_private_amount_is_spent_twice_while_the_keeper_is_killed_and_wiped() {
     let (target, mut random) = (figures::knob("TEST_RACE_MOVES", 1_500) as usize, Random::seeded());
     let (mut cluster, mut model) = (network(), Model::default());
@@ -364,6 +365,7 @@ fn submit(cluster: &Cluster, node: usize, bytes: &[u8]) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn invoice_is_financed_once_and_its_keeper_comes_back_from_an_archive() {
     let mut cluster = network();
     let finance = |cluster: &Cluster, bank: usize, invoice: &str, number: String| {

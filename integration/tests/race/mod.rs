@@ -33,6 +33,7 @@ const ROUND_KEYS: usize = 100;
 const KILL_WITHIN_MILLIS: usize = 300;
 
 #[test]
+#[ignore = "full"]
 fn each_key_and_revision_has_one_winner_while_nodes_are_killed() {
     let (keys, mut random) = (figures::knob("TEST_RACE_KEYS", 180) as usize, Random::seeded());
     let mut cluster = network(&moves::types(), json!({}));

@@ -77,6 +77,7 @@ fn difference(recorded: &Value, today: Option<&Value>, place: &str) -> Option<St
 }
 
 #[test]
+#[ignore = "ci"]
 fn commands_give_the_recorded_json() {
     with_each(&COMMITS.map(String::from), "released::answers::commands_give_the_recorded_json", |mut cluster| {
         cluster.start_all();

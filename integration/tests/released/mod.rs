@@ -250,6 +250,7 @@ fn proves_the_same_once_pruned(cluster: &Cluster, values: &[Value]) {
 /// One node gets its ledger from the release's backup. Another one has lost everything but its keys, and fetches the
 /// chain from genesis on.
 #[test]
+#[ignore = "ci"]
 fn released_network_is_restored_and_fetched() {
     const RESTORED: usize = 0;
     const EMPTY: usize = 2;
@@ -289,6 +290,7 @@ fn released_network_is_restored_and_fetched() {
 }
 
 #[test]
+#[ignore = "tools: needs faketime"]
 fn released_network_is_opened_and_continues() {
     with_each(&commits(), "released::released_network_is_opened_and_continues", |mut cluster| {
         has_the_same_id(&cluster);

@@ -59,6 +59,7 @@ const ACTIONS: [&str; 9] = [
 ];
 
 #[test]
+#[ignore = "full"]
 fn one_run_reports_the_mistakes_of_the_folder_and_of_all_scenarios() {
     let workspace = Workspace::with_example("clearing");
     workspace.edit("notice.yaml", "fixed: [kind, company]", "fixed: kind");
@@ -102,6 +103,7 @@ fn one_run_reports_the_mistakes_of_the_folder_and_of_all_scenarios() {
 }
 
 #[test]
+#[ignore = "full"]
 fn wrong_expectations_name_their_line_and_what_was_found() {
     let workspace = Workspace::with_example("clearing");
     workspace.write("scenarios/wrong.yaml", EXPECTATIONS);
@@ -127,6 +129,7 @@ fn wrong_expectations_name_their_line_and_what_was_found() {
 }
 
 #[test]
+#[ignore = "full"]
 fn action_with_another_outcome_stops_its_scenario() {
     let workspace = Workspace::with_example("clearing");
     let mut names = String::new();

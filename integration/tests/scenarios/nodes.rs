@@ -20,6 +20,7 @@ fn assert_nothing_is_left(workspace: &Workspace) {
 }
 
 #[test]
+#[ignore = "full"]
 fn examples_give_the_same_results_on_nodes() {
     let count = if env::var_os("TEST_LONG").is_some() { EXAMPLES.len() } else { 1 };
     for example in &EXAMPLES[..count] {
@@ -31,6 +32,7 @@ fn examples_give_the_same_results_on_nodes() {
 }
 
 #[test]
+#[ignore = "full"]
 fn deadline_after_a_change_of_types_runs_on_nodes_only_if_their_clock_can_be_set() {
     let workspace = Workspace::from_manual();
     assert!(workspace.test("deadline --nodes", 1).starts_with("deadline: not run: it sets the time"));
@@ -46,6 +48,7 @@ fn deadline_after_a_change_of_types_runs_on_nodes_only_if_their_clock_can_be_set
 }
 
 #[test]
+#[ignore = "full"]
 fn ctrl_c_leaves_nothing_behind() {
     let workspace = Workspace::with_example("food");
     let mut run = Foreground::start(workspace.command(program(&[]), &on_nodes("")));

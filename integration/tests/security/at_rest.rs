@@ -9,6 +9,7 @@ use crate::{
 };
 
 #[test]
+#[ignore = "full"]
 fn encrypted_keys_work_with_their_passphrase_only() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let files = "node0/node.key node0/tls.key users/trader/user.key users/trader/tls.key organisations/Org01/ca.key";
@@ -44,6 +45,7 @@ fn encrypted_keys_work_with_their_passphrase_only() {
 }
 
 #[test]
+#[ignore = "full"]
 fn data_directory_is_useless_without_the_wrapping_key() {
     let mut cluster = start_holder();
     let first = submit_with_attachment(&cluster, "before");
@@ -111,6 +113,7 @@ fn data_directory_is_useless_without_the_wrapping_key() {
 }
 
 #[test]
+#[ignore = "full"]
 fn group_may_write_keys_only_on_its_own_volume() {
     let cluster = Cluster::init(1, Mode::Bft);
     sh(&cluster, "chmod -R g+rwX node0; minidlt check-config node0", 2, "has mode 0660");

@@ -5,6 +5,7 @@ use minidlt_integration::{Cluster, Mode, until};
 use super::sh;
 
 #[test]
+#[ignore = "full"]
 fn certificates_are_installed_in_the_formats_that_cas_deliver() {
     let cluster = Cluster::init(1, Mode::Bft);
     let prepare = "ca root $EC; minidlt renew node0 --ca root; below root upper; below upper lower
@@ -32,6 +33,7 @@ fn certificates_are_installed_in_the_formats_that_cas_deliver() {
 }
 
 #[test]
+#[ignore = "full"]
 fn renewal_waits_for_a_ca_whose_clock_is_a_little_ahead() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let sign = |offset: &str| {
@@ -53,6 +55,7 @@ fn renewal_waits_for_a_ca_whose_clock_is_a_little_ahead() {
 }
 
 #[test]
+#[ignore = "full"]
 fn ledger_says_whose_a_ca_with_a_companys_name_is() {
     for name in ["Acme Bank AG", "Acme"] {
         let mut cluster = Cluster::start(2, Mode::Bft);
@@ -82,6 +85,7 @@ fn ledger_says_whose_a_ca_with_a_companys_name_is() {
 }
 
 #[test]
+#[ignore = "full"]
 fn ca_that_is_reissued_with_its_key_keeps_its_certificates() {
     let cluster = Cluster::start(1, Mode::Bft);
     let change = "minidlt organisation change-ca Org01 $A --ca";
@@ -107,6 +111,7 @@ fn ca_that_is_reissued_with_its_key_keeps_its_certificates() {
 }
 
 #[test]
+#[ignore = "full"]
 fn certificate_of_one_day_causes_a_warning_only_in_its_last_hours() {
     let cluster = Cluster::init(1, Mode::Bft);
     let script = "minidlt renew users/trader --csr csr; sign organisations/Org01 '-days 1' <csr >crt

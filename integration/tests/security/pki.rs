@@ -9,6 +9,7 @@ use super::sh;
 use crate::manual::{USUAL, marked, type_in};
 
 #[test]
+#[ignore = "full"]
 fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
     let mut cluster = Cluster::start(2, Mode::Bft);
     type_in(&cluster, &marked("node/docs/operate/pki.md", USUAL, &[]));
@@ -80,6 +81,7 @@ fn chains_lead_to_the_ca_on_the_ledger_or_are_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn short_certificates_are_renewed_under_load_and_bad_ones_are_refused() {
     let (seconds, renewals) = (figures::size(20, 60), figures::size(1, 5));
     let mut cluster = Cluster::init(4, Mode::Bft);

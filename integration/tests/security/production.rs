@@ -4,6 +4,7 @@ use super::sh;
 use crate::manual::{USUAL, marked, type_in};
 
 #[test]
+#[ignore = "full"]
 fn review_finds_what_is_wrong_until_each_remedy_is_applied() {
     sh(&Cluster::init(3, Mode::Bft), "minidlt check-config --production node0", 1, "too few validators");
     let mut cluster = Cluster::start(4, Mode::Bft);

@@ -13,6 +13,7 @@ use super::sh;
 use crate::manual::{USUAL, marked, type_in};
 
 #[test]
+#[ignore = "full"]
 fn revoked_certificate_loses_its_connections_at_every_node() {
     let mut cluster = Cluster::start(4, Mode::Bft);
     sh(

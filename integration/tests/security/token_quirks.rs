@@ -29,6 +29,7 @@ fn assert_user_signs(cluster: &Cluster, create_key: &str) {
 }
 
 #[test]
+#[ignore = "full"]
 fn card_signs_with_a_pin_for_each_use_and_without_a_public_key() {
     let cluster = Cluster::start(1, Mode::Bft);
     new_token(&cluster, "");
@@ -45,6 +46,7 @@ fn card_signs_with_a_pin_for_each_use_and_without_a_public_key() {
 }
 
 #[test]
+#[ignore = "full"]
 fn keys_are_generated_in_tokens_with_restrictions() {
     let cluster = Cluster::start(1, Mode::Bft);
     let keygen = format!("minidlt keygen --token {URI} --out card.key");
@@ -57,6 +59,7 @@ fn keys_are_generated_in_tokens_with_restrictions() {
 }
 
 #[test]
+#[ignore = "full"]
 fn token_with_a_length_limit_is_not_enrolled_or_else_refuses_only_long_transactions() {
     for error in ["CKR_DATA_LEN_RANGE", "CKR_FUNCTION_FAILED"] {
         let cluster = Cluster::start(1, Mode::Bft);

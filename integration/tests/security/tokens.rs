@@ -6,6 +6,7 @@ use super::sh;
 
 /// With full consent, nothing is committed unless the node really votes again.
 #[test]
+#[ignore = "full"]
 fn node_resumes_when_its_token_is_back_and_tries_a_wrong_pin_once() {
     let mut cluster = Cluster::init(3, Mode::FullConsent);
     cluster.use_tokens(&["p256", "secp256k1", "ed25519"], 0);

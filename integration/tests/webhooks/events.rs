@@ -50,6 +50,7 @@ fn each(requests: &[Value], pointer: &str) -> Value {
 }
 
 #[test]
+#[ignore = "full"]
 fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
     let mut cluster = Cluster::init(2, Mode::Bft);
     let lot = serde_json::from_value(
@@ -119,6 +120,7 @@ fn webhooks_tell_what_was_asked_for_and_the_same_from_each_sender() {
 }
 
 #[test]
+#[ignore = "full"]
 fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
     let cluster = Cluster::start(2, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -163,6 +165,7 @@ fn webhooks_announce_a_genuine_proposal_once_to_those_who_are_asked() {
 }
 
 #[test]
+#[ignore = "full"]
 fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
     let mut cluster = Cluster::init(2, Mode::Bft);
     let keyed = json!({"key": ["id"], "private": {"holders": ["Org01"], "readers": ["Org02"]}});
@@ -191,6 +194,7 @@ fn webhooks_deliver_private_revisions_to_a_reader_only_on_request() {
 }
 
 #[test]
+#[ignore = "full"]
 fn webhooks_deliver_movements_only_on_request() {
     let cluster = Cluster::start(2, Mode::Bft);
     definitions().iter().chain(&private_definitions(&[])).for_each(|change| agree(&cluster, change));

@@ -21,6 +21,7 @@ fn number(event: &Value) -> usize {
 }
 
 #[test]
+#[ignore = "full"]
 fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
     let (count, mut random) = (figures::knob("TEST_WEBHOOK_EVENTS", 600) as usize, Random::seeded());
     let cluster = Cluster::start(1, Mode::Bft);
@@ -58,6 +59,7 @@ fn random_failures_and_kills_lose_no_event_and_keep_the_order() {
 }
 
 #[test]
+#[ignore = "full"]
 fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -115,6 +117,7 @@ fn receivers_that_fail_hold_up_no_other_and_are_told_of() {
 }
 
 #[test]
+#[ignore = "full"]
 fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -150,6 +153,7 @@ fn only_a_person_skips_events_and_a_position_holds_for_one_chain() {
 }
 
 #[test]
+#[ignore = "full"]
 fn batch_is_halved_down_to_the_event_that_is_refused() {
     let cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -165,6 +169,7 @@ fn batch_is_halved_down_to_the_event_that_is_refused() {
 }
 
 #[test]
+#[ignore = "full"]
 fn events_sort_after_those_that_a_recovery_has_left_out() {
     let mut cluster = Cluster::start(1, Mode::Bft);
     let mut receiver = Receiver::in_python(0);
@@ -206,6 +211,7 @@ fn events_sort_after_those_that_a_recovery_has_left_out() {
 }
 
 #[test]
+#[ignore = "full"]
 fn filter_that_the_schema_rules_out_is_warned_of() {
     let mut cluster = Cluster::init(1, Mode::Bft);
     let types = json!({"shipment": {"schema": {"properties": {"status": {"enum": ["packed", "received"]}}}}});

@@ -105,6 +105,7 @@ fn commit_as(cluster: &Cluster, user: &str, operation: &Value) -> String {
 }
 
 #[test]
+#[ignore = "full"]
 fn manual_webhook_reaches_its_receiver() {
     let cluster = Cluster::start(1, Mode::Bft);
     let (directory, port) = (cluster.directory.path(), free_base_port(1).to_string());

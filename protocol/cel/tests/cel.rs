@@ -200,6 +200,7 @@ fn schema_with_exponentially_many_places_is_followed_only_so_far() {
 
 /// `node/console/test/arithmetic.test.mjs` runs the same cases in WebAssembly.
 #[test]
+#[ignore = "tools: needs Python"]
 fn arithmetic_agrees_with_python() {
     let all: Value = python(include_str!("arithmetic.py"));
     let shape = Shape::of(&all["schema"]);

@@ -31,6 +31,7 @@ fn judge(case: &Value) -> Result<(), FailureKind> {
 }
 
 #[test]
+#[ignore = "tools: needs Python"]
 fn months_agree_with_the_calendar_of_python() {
     let cases: Vec<Value> = python(CASES);
     assert!(cases.len() > 2_000);

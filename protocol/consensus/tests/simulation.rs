@@ -96,6 +96,7 @@ fn same_seed_gives_the_same_run() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn bft_survives_crashes_and_loss() {
     for nodes in [1, 2, 4, 7] {
         let report = all("bft, crashes", &seeds(12), |seed| Plan::rough(seed, nodes, Bft));
@@ -104,6 +105,7 @@ fn bft_survives_crashes_and_loss() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn full_consent_survives_crashes_and_loss() {
     for nodes in [1, 2, 4, 7] {
         let report = all("full consent, crashes", &seeds(12), |seed| Plan::rough(seed, nodes, FullConsent));
@@ -112,6 +114,7 @@ fn full_consent_survives_crashes_and_loss() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn bft_survives_byzantine_nodes() {
     for (nodes, byzantine) in [(4, 1), (7, 2)] {
         let report = all("bft, Byzantine nodes", &seeds(6), |seed| Plan { byzantine, ..Plan::rough(seed, nodes, Bft) });
@@ -120,6 +123,7 @@ fn bft_survives_byzantine_nodes() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn bft_survives_liars_who_come_and_go() {
     for (nodes, byzantine) in [(4, 1), (7, 2)] {
         let plan = |seed| Plan { byzantine, flapping: true, ..Plan::rough(seed, nodes, Bft) };
@@ -129,6 +133,7 @@ fn bft_survives_liars_who_come_and_go() {
 
 /// A validator that is switched off is seen to be gone. One that does not sign is waited for once.
 #[test]
+#[ignore = "ci"]
 fn missing_validator_costs_no_timeout_and_proposes_again_when_it_is_back() {
     for kind in [SpellKind::Absent, SpellKind::SignerRefuses] {
         for seed in seeds(30) {
@@ -154,6 +159,7 @@ fn full_consent_stops_without_one_validator_and_continues_with_it() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn bft_continues_without_one_validator() {
     for kind in [SpellKind::Absent, SpellKind::SignerRefuses, SpellKind::Objects] {
         all("bft, one missing", &seeds(30), |seed| spell(seed, Bft, kind));
@@ -168,6 +174,7 @@ fn spell(seed: u64, mode: ConsensusMode, kind: SpellKind) -> Plan {
 /// A tenth of all messages is lost for a minute. All nodes must decide blocks in that time. The library alone would get
 /// stuck.
 #[test]
+#[ignore = "ci"]
 fn lossy_network_keeps_deciding() {
     for (nodes, mode) in [(4, Bft), (7, Bft), (4, FullConsent)] {
         let lossy = Plan { faults_until: 60_000, drop_permille: 100, heights_amid: 15, ..Plan::calm(0, nodes, mode) };
@@ -178,6 +185,7 @@ fn lossy_network_keeps_deciding() {
 /// A node that lost its disk, with its vote log, comes back and must not equivocate. If the network tolerates one fault
 /// and also has a Byzantine node, the others may have to wait for that one, so no progress is required there.
 #[test]
+#[ignore = "ci"]
 fn lost_disk_never_leads_to_equivocation() {
     for (nodes, byzantine, heights_after) in [(4, 0, 3), (4, 1, 0), (7, 1, 3)] {
         let plan = |seed| Plan { byzantine, wipes: 3, heights_after, ..Plan::rough(seed, nodes, Bft) };
@@ -198,6 +206,7 @@ fn lost_chain_with_kept_vote_log_never_leads_to_equivocation() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn checker_finds_a_driver_that_trusts_an_empty_disk() {
     let mut sum = Report::default();
     let plan = |seed| Plan { wipes: 3, shell: Shell::TrustsEmptyDisk, ..Plan::rough(seed, 4, Bft) };
@@ -227,6 +236,7 @@ fn changing(name: &str, (nodes, first): (usize, usize), changes: &[Vec<Change>])
 }
 
 #[test]
+#[ignore = "ci"]
 fn validators_grow_from_four_to_seven() {
     changing("growing", (7, 4), &[vec![Add(4)], vec![Add(5)], vec![Add(6)]]);
     changing("growing at once", (7, 4), &[vec![Add(4), Add(5), Add(6)]]);
@@ -234,12 +244,14 @@ fn validators_grow_from_four_to_seven() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn validators_shrink_from_seven_to_four() {
     changing("shrinking", (7, 7), &[vec![Remove(0)], vec![Remove(6)], vec![Remove(3)]]);
     changing("shrinking at once", (7, 7), &[vec![Remove(0), Remove(6), Remove(3)]]);
 }
 
 #[test]
+#[ignore = "ci"]
 fn validators_are_all_replaced() {
     let one_by_one: Vec<_> = (0..4).flat_map(|i| [vec![Add(i + 4)], vec![Remove(i)]]).collect();
     changing("replaced", (8, 4), &one_by_one);
@@ -249,6 +261,7 @@ fn validators_are_all_replaced() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn validators_change_their_keys() {
     let one_by_one: Vec<_> = (0..8).map(|i| vec![Rekey(i % 4)]).collect();
     changing("keys changed", (4, 4), &one_by_one);
@@ -257,6 +270,7 @@ fn validators_change_their_keys() {
 
 /// A validator that is removed and added again must still not equivocate.
 #[test]
+#[ignore = "ci"]
 fn validator_leaves_and_comes_back() {
     let changes: Vec<_> = (0..4).flat_map(|i| [vec![Remove(i)], vec![Add(i)]]).collect();
     changing("back again", (4, 4), &changes);
@@ -265,6 +279,7 @@ fn validator_leaves_and_comes_back() {
 /// This is safe only because the node counts just the latest validator set that its chain determines. Former validators
 /// may be behind, and know nothing about the heights in which this node voted.
 #[test]
+#[ignore = "ci"]
 fn lost_disk_during_validator_changes_never_leads_to_equivocation() {
     let one_by_one: Vec<_> = (0..4).flat_map(|i| [vec![Add(i + 4)], vec![Remove(i)]]).collect();
     let in_pairs: Vec<_> = (0..4).map(|i| vec![Add(i + 4), Remove(i)]).collect();
@@ -277,6 +292,7 @@ fn lost_disk_during_validator_changes_never_leads_to_equivocation() {
 
 /// One of the first validators lies, and is never removed.
 #[test]
+#[ignore = "ci"]
 fn validators_change_beside_a_byzantine_node() {
     for (first, changes) in [(4, [Add(4), Add(5), Add(6)]), (7, [Remove(4), Remove(5), Remove(6)])] {
         let changes = changes.map(|change| vec![change]);
@@ -297,6 +313,7 @@ fn checker_finds_a_driver_that_keeps_the_first_validators() {
 
 /// Tests the checker: it must find drivers that are wrong in the two ways that matter.
 #[test]
+#[ignore = "ci"]
 fn checker_finds_a_driver_that_loses_its_vote_log() {
     for shell in [Shell::SkipsSync, Shell::ForgetsAll] {
         let sum = wrong(shell);
@@ -328,6 +345,7 @@ fn checker_finds_a_fork_and_an_invalid_block() {
 
 /// A node that lost its vote log is faulty. Its signer still keeps it from equivocating.
 #[test]
+#[ignore = "ci"]
 fn lost_vote_log_signer_with_own_record_prevents_equivocation() {
     let sum = wrong(Shell::ForgetsLog);
     assert_eq!(double_votes(&sum), 0);

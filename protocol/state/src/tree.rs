@@ -221,6 +221,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "ci"]
         fn roots_and_proofs_equal_those_of_jmt(versions in versions()) {
             let (known, mut entries, mut keys) = (MockTreeStore::default(), Vec::new(), Writes::new());
             for (mut writes, version) in versions.into_iter().zip(0..) {

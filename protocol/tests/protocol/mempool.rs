@@ -259,6 +259,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "ci"]
 fn user_with_one_transaction_is_in_the_next_block() {
     let network = Network::bft();
     let mut pool = Mempool::default();

@@ -11,6 +11,7 @@ use super::{
 };
 
 #[actix_web::test]
+#[ignore = "ci"]
 async fn balances_and_movements_are_paged_now_and_in_the_past() {
     let mut network = Network::new();
     network.genesis = with_cash(network.genesis);

@@ -409,6 +409,7 @@ const LOUD: &str = r#"(module
 
 /// Short calls with long results. Each result is shown once, and counts towards the size of a page.
 #[actix_web::test]
+#[ignore = "ci"]
 async fn results_count_in_pages_and_are_told_once() {
     const CALLS: usize = 100;
     let mut ledger = Ledger::start();

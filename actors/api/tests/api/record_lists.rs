@@ -42,6 +42,7 @@ pub async fn all(ledger: &Ledger, path: &str, list: &str, pointer: &str) -> Valu
 }
 
 #[actix_web::test]
+#[ignore = "ci"]
 async fn records_are_listed_recalled_searched_and_followed() {
     let mut network = Network::new();
     let define = |name: &str, keyed: Value| {

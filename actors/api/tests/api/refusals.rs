@@ -207,6 +207,7 @@ fn administration() -> Vec<Case> {
 }
 
 #[actix_web::test]
+#[ignore = "ci"]
 async fn each_is_answered_by_its_problem_and_counted() {
     let node = Node::start();
     let cases = [gets(), submissions(&node), preparations(), administration()].into_iter().flatten();

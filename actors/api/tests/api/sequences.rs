@@ -257,6 +257,7 @@ fn assert_documented(answers: &[RawResponse], what: &str) {
 }
 
 #[actix_web::test]
+#[ignore = "ci"]
 async fn whatever_comes_is_answered_as_documented_and_the_next_caller_is_served() {
     let node = Node::with(limits());
     let mut random = seed::random();

@@ -176,6 +176,7 @@ async fn of_room_for_bodies() {
 }
 
 #[actix_web::test]
+#[ignore = "ci"]
 async fn of_answers_that_are_not_read() {
     // A share is large enough for one page of 8 MiB and a block, but not for two.
     let node = Node::with(Limits { answers_bytes: 40 << 20, ..Limits::default() });

@@ -225,6 +225,7 @@ const LEDGER: &str = "TEST_LEDGER_TO_VERIFY";
 
 /// Another process verifies the ledger, because its peak memory is measured.
 #[test]
+#[ignore = "ci"]
 fn verify_does_not_keep_the_history_of_the_state_in_memory() {
     const BLOCKS: u64 = 100;
     let mut network = Network::new();

@@ -135,6 +135,7 @@ fn log_of(directory: &Path) -> (PathBuf, Vec<u8>) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn torn_write_is_cut_off_whichever_parts_are_missing() {
     // Within one block of the file, and over several.
     for transactions in [2, 150] {
@@ -160,6 +161,7 @@ fn crc32c(bytes: &[u8]) -> u32 {
 }
 
 #[test]
+#[ignore = "ci"]
 fn torn_write_is_cut_off_despite_a_fake_record_in_its_data() {
     assert_eq!(crc32c(b"123456789"), 0xe306_9283);
     let planted = record_as_text();

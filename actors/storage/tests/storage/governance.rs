@@ -219,6 +219,7 @@ fn registry_is_the_same_on_a_node_that_catches_up() {
 
 /// Node 3 gets another key with each block.
 #[test]
+#[ignore = "ci"]
 fn log_warns_long_before_proofs_are_too_large() {
     keep_log();
     let mut ledger = Ledger::new();

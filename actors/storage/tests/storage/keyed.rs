@@ -17,6 +17,7 @@ use tempfile::tempdir;
 use crate::support::{self, Network, TRADER};
 
 #[test]
+#[ignore = "ci"]
 fn records_are_proven_and_verified_row_by_row() {
     let record_types =
         serde_json::from_value(json!({"lot": {"schema": true, "keyed": {"key": ["n"], "common": true}}}));

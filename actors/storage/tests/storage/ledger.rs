@@ -248,6 +248,7 @@ fn ledger_creation_that_was_interrupted_is_repeated() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn readers_see_only_whole_blocks_while_blocks_are_committed() {
     let (dir, mut network) = (tempdir().unwrap(), Network::new());
     let (mut writer, reader) = network.open(dir.path()).unwrap();

@@ -162,6 +162,7 @@ fn rows(directory: &Path, family: &str) -> Vec<StoredPair> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn pruned_ledger_gives_the_same_answers_byte_for_byte() {
     let Ledger { dir, network, writer, reader, .. } = eventful();
     let (expected, pages) = (answers(&reader), rows(dir.path(), "state-pages").len());
@@ -206,6 +207,7 @@ fn ledger_is_pruned_only_once_no_earlier_release_opens_it() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn pruner_gives_the_disk_back_while_readers_go_on() {
     let mut ledger = with_rules(RulesVersion::THIRD);
     for _ in 0..20 {
@@ -234,6 +236,7 @@ fn pruner_gives_the_disk_back_while_readers_go_on() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn verify_finds_what_pruning_must_not_have_done() {
     let Ledger { dir, network, writer, reader, .. } = eventful();
     let unpruned = rows(dir.path(), "state-pages");
@@ -317,6 +320,7 @@ impl Blocks for Chain<'_> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn ledger_that_is_made_of_blocks_is_pruned_as_it_grows() {
     let (ledger, scratch) = (eventful(), tempdir().unwrap());
     let options = verify::Options { scratch: ScratchSpace::Checkpoint(scratch.path().into()), ..Default::default() };

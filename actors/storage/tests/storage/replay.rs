@@ -231,6 +231,7 @@ fn bulk(network: &mut Network, head: &Head) -> Transaction {
 }
 
 #[test]
+#[ignore = "ci"]
 fn first_error_is_reported_whatever_is_found_first() {
     let mut ledger = Ledger::new();
     for height in 1..=20 {
@@ -360,6 +361,7 @@ fn assert_restored(data: &Path, ledger: &Ledger) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
     let (ledger, data) = (varied(), tempdir().unwrap());
     let (data, genesis, unused) = (data.path(), &ledger.network.genesis, Options::default().scratch);
@@ -406,6 +408,7 @@ fn restore_goes_on_only_with_what_it_made_of_the_same_source() {
 const KILLED_IN: &str = "TEST_RESTORE_KILLED_IN";
 
 #[test]
+#[ignore = "ci"]
 fn restore_from_blocks_goes_on_after_a_kill() {
     // More than RocksDB keeps in memory, so the first ones are in tables for certain.
     const BLOCKS: u64 = 40;

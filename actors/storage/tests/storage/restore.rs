@@ -175,6 +175,7 @@ fn restore_that_was_interrupted_can_be_repeated() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn restore_from_an_unusable_copy_is_refused_and_leaves_nothing() {
     let mut lost = LostLedger::new();
     let refused = |lost: &LostLedger, from: &Path| {
@@ -355,6 +356,7 @@ const CUTS: [&str; 5] = ["before anything", "votes forgotten", "ledger moved", "
 
 /// Repeats the command after a crash at any of its steps.
 #[test]
+#[ignore = "ci"]
 fn recovery_genesis_restore_can_be_repeated_after_any_crash() {
     let lost = LostLedger::new();
     let genesis = lost.successor();

@@ -172,6 +172,7 @@ fn private_records_that_another_node_would_leave_out_are_noticed() {
 
 /// A page may exceed its usual size by its last block.
 #[test]
+#[ignore = "ci"]
 fn export_takes_the_longest_page_of_a_node() {
     const BESIDE_TEXT: usize = 1 << 10;
     let directory = tempfile::tempdir().unwrap();

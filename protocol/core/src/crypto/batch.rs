@@ -164,6 +164,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
 
         #[test]
+        #[ignore = "ci"]
         fn signatures_checked_together_have_the_same_results_as_alone(
             signers in prop::collection::vec((0..3_usize, 1..5_u8, faults()), 0..160),
         ) {

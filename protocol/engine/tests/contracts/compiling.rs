@@ -137,6 +137,7 @@ pub fn compile(what: &str, module: &[u8]) {
 }
 
 #[test]
+#[ignore = "full"]
 fn expensive_code_compiles_within_the_computed_size() {
     for (what, size, shape) in SHAPES {
         compile(what, &module(*shape, size.div_ceil(10), 1));

@@ -84,6 +84,7 @@ fn called(recursion: &str) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn recursion_is_stopped_by_the_depth_counter_for_all_frames() {
     for (what, recursion) in recursions() {
         let ended = run_with(&called(&recursion), "f", 100_000_000);

@@ -306,6 +306,7 @@ fn instance_is_fresh_for_each_call() {
 }
 
 #[test]
+#[ignore = "full"]
 fn instance_of_largest_accepted_module_can_run() {
     let functions = 9_900;
     let elements: String = (0..functions).map(|at| format!("{} ", at + 13)).collect();
@@ -428,6 +429,7 @@ fn number() -> impl Strategy<Value = u32> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
     #[test]
+    #[ignore = "full"]
     fn random_pointers_and_lengths_do_no_harm(which in 0..11usize, numbers in proptest::array::uniform7(number())) {
         let module = hostile(which, numbers);
         let state = state_of(&[("a", "1"), ("aaaa", "value"), ("b", "2")]);

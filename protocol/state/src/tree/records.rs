@@ -127,6 +127,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "ci"]
         fn each_version_proves_its_records_and_nothing_else(
             versions in collection::vec(collection::btree_map(0_u32..400, 0_u8..4, 0..60), 1..5),
         ) {

@@ -261,6 +261,7 @@ fn empty_line_does_not_pay_the_total() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn versions_are_in_the_state_and_bounded() {
     let mut market = Market(Food::of(Genesis { rules: RulesVersion::FIFTH, ..market_genesis() }));
     let current = market.0.ledger.registry.record_types[&name("issue")].clone();

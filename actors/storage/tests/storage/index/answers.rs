@@ -303,6 +303,7 @@ fn answers_are_those_of_looking_at_everything(index: &Index, world: &World, rand
 }
 
 #[test]
+#[ignore = "ci"]
 fn query_answers_are_the_same_with_any_indexes() {
     let (mut random, mut world) = (random(), World::new());
     fill(&mut world, &mut random, 60);
@@ -315,6 +316,7 @@ fn query_answers_are_the_same_with_any_indexes() {
 
 /// Rows to which each block adds are sometimes written as a whole. This must not change their content.
 #[test]
+#[ignore = "ci"]
 fn query_answers_are_the_same_if_each_block_is_indexed_alone() {
     let (mut random, mut world) = (random(), World::new());
     let (index, mut follower) = world.open(&FIELDS);

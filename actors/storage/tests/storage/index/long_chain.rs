@@ -65,6 +65,7 @@ fn ranges_lead_to_what_they_hold(index: &Index, total: u64) {
 
 /// The chain has more transactions than a query may read without an index.
 #[test]
+#[ignore = "full"]
 fn query_without_an_index_is_refused_on_a_long_chain() {
     const BLOCKS: u64 = 42;
     let mut world = World::new();

@@ -346,6 +346,7 @@ fn walk(index: &Index, query: &LinkQuery, limit: usize) -> Result<Vec<Link>, Sea
 }
 
 #[test]
+#[ignore = "ci"]
 fn records_are_listed_linked_and_found_as_the_model_says() {
     let (mut random, mut model) = (random(), Model::new());
     let (index, mut follower) = model.world.open(&[]);
@@ -377,6 +378,7 @@ fn records_are_listed_linked_and_found_as_the_model_says() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn records_among_many_are_found_at_once_and_none_is_left_out() {
     const BOXES: usize = COST + 1_000;
     let mut model = Model::new();

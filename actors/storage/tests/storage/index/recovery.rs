@@ -23,6 +23,7 @@ use crate::{
 
 /// Cuts off the log of the index at any length, as a power failure may do: nothing in it was synced.
 #[test]
+#[ignore = "ci"]
 fn index_is_complete_again_after_a_crash_at_any_point() {
     let (mut random, mut world) = (random(), World::new());
     fill(&mut world, &mut random, 12);
@@ -176,6 +177,7 @@ fn index_that_is_damaged_or_of_another_chain_is_made_again() {
 
 /// Whichever byte is damaged, the node starts. Damage that only a query finds needs one more start.
 #[test]
+#[ignore = "ci"]
 fn index_damage_never_causes_wrong_answers() {
     let (mut random, mut world) = (random(), World::new());
     fill(&mut world, &mut random, 200);

@@ -158,6 +158,7 @@ proptest! {
     /// Random changes by random users, in blocks. The invariants hold after each change. No user makes a change without
     /// a role that permits it. The registry can be read back from the state.
     #[test]
+    #[ignore = "ci"]
     fn invariants_hold_after_random_changes(blocks in steps(), rules in 1..=RulesVersion::LATEST.get()) {
         let mut genesis = NETWORK.genesis.clone();
         genesis.rules = RulesVersion::new(rules);

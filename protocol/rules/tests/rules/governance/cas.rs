@@ -89,6 +89,7 @@ fn part_of_a_certificate_is_none() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn damaged_certificates_are_judged_without_a_panic() {
     let whole = der(GOOD);
     for at in 0..whole.len() {

@@ -64,6 +64,7 @@ fn cost_of_records_is_computed_from_schema_and_policy() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn block_that_costs_too_much_to_check_is_refused() {
     let run = run_with(&SLOW, None);
     let slow: Vec<_> = (0..12).map(|nonce| slow(&run, TRADER, nonce)).collect();
@@ -94,6 +95,7 @@ fn block_that_costs_too_much_to_check_is_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn cost_of_records_counts_towards_a_users_share_of_a_block() {
     let run = run_with(&SLOW, None);
     let (mut pool, created) = (Mempool::default(), run.ledger.head.created);

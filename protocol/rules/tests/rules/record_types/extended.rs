@@ -244,6 +244,7 @@ proptest! {
 
     /// Adding an extended keyword hands a schema to another engine. The other keywords keep their meaning.
     #[test]
+    #[ignore = "ci"]
     fn both_engines_agree(schema in any_schema(), values in prop::collection::vec(any_json(), 4)) {
         let extended = compile(&json!({"$ref": "#/$defs/it", "$defs": {"it": schema}}));
         if let Ok(basic) = super::schema(&schema) {

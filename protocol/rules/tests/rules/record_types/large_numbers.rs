@@ -219,6 +219,7 @@ proptest! {
 
     /// Each item of the record is compared with a number of its own, so the first misfit tells all results before it.
     #[test]
+    #[ignore = "ci"]
     fn random_numbers_are_compared_like_integers(
         items in prop::collection::vec(
             (
@@ -244,6 +245,7 @@ proptest! {
     /// The engine compares the numbers of these schemas exactly by itself, so stand-ins must change nothing, not even
     /// the reason.
     #[test]
+    #[ignore = "ci"]
     fn random_schemas_without_large_bounds_give_the_same_answer_exactly(json in any_numeric_schema(), value in any_json()) {
         let Some(plain) = schema(&json).ok().filter(|schema| schema.check_bounds().is_ok()) else { return Ok(()) };
         let records = [Content::from_json(&value)];

@@ -96,6 +96,7 @@ fn schemas() -> impl Strategy<Value = Value> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn generated_schemas_take_no_more_work_than_they_are_charged() {
     let seed = std::env::var("TEST_SEED").map_or(1, |seed| seed.parse().unwrap());
     println!("TEST_SEED={seed}; a look takes {:.0} ns", *LOOK);

@@ -119,7 +119,7 @@ fn e_invoice_has_its_original(cluster: &Cluster) {
 
 fn subscriptions_are_kept(cluster: &Cluster) {
     let subscription = cluster.get(0, "/v1/inbox/mail");
-    assert_eq!(subscription["address"], "trader@example.com", "{subscription}");
+    assert_eq!(subscription["address"], "admin@example.com", "{subscription}");
 }
 
 /// The sender repeats none of the release's events, and begins with the step that it missed.

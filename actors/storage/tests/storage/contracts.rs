@@ -248,7 +248,8 @@ fn verify_does_not_keep_the_history_of_the_state_in_memory() {
 
     let test = "contracts::verify_does_not_keep_the_history_of_the_state_in_memory";
     let mut verifying = Command::new(env::current_exe().unwrap());
-    let output = verifying.args(["--exact", test, "--nocapture"]).env(LEDGER, dir.path()).output().unwrap();
+    let output =
+        verifying.args(["--exact", test, "--nocapture", "--include-ignored"]).env(LEDGER, dir.path()).output().unwrap();
     let status = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{status}");
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.trim().strip_suffix(" kB"));

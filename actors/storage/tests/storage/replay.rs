@@ -429,7 +429,9 @@ fn restore_from_blocks_goes_on_after_a_kill() {
     (0..BLOCKS).for_each(|_| ledger.add(|network, head| vec![bulk(network, head)]));
     ledger.reader.backup(&directory.path().join("copy")).unwrap();
     let mut restoring = Command::new(env::current_exe().unwrap());
-    restoring.args(["--exact", "replay::restore_from_blocks_goes_on_after_a_kill"]).env(KILLED_IN, directory.path());
+    restoring
+        .args(["--exact", "replay::restore_from_blocks_goes_on_after_a_kill", "--include-ignored"])
+        .env(KILLED_IN, directory.path());
     let output = restoring.output().unwrap();
     assert_eq!(output.status.signal(), Some(Signal::SIGKILL as i32), "{output:?}");
 

@@ -32,7 +32,8 @@ side_by_side() {
     local -A processes
     outputs="$(mktemp -d)"
     for name; do
-        "$name" </dev/null >"$outputs/$name" 2>&1 &
+        : >"$outputs/$name"
+        "$name" </dev/null >>"$outputs/$name" 2>&1 &
         processes[$name]="$!"
     done
     for name; do

@@ -35,6 +35,8 @@ pub struct Timeouts {
 }
 
 /// Makes a client. It uses the proxy, if any, for addresses with TLS, and connects directly to all others.
+///
+/// It keeps connections by host and port, whatever the scheme. So give a client one scheme, or close each connection.
 pub fn client(tls: TlsConnector, timeouts: Timeouts) -> Client {
     let service = fn_service(move |target| connect(target, tls.clone(), timeouts.connect));
     // The limits of the single steps come first, because their errors say more.

@@ -310,6 +310,7 @@ async fn send(request: HttpRequest) -> io::Result<HttpResponse> {
     }
     let method = head.method.as_str().parse().map_err(|error| failed(&error))?;
     let http = HTTP.with(Clone::clone)?;
+    // A kept connection without TLS could be used again for an address with it.
     let request = http.request(method, url).force_close().insert_header((USER_AGENT, minidlt_proxy::USER_AGENT));
     let headers = head.headers.iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
     let request = headers.fold(request, awc::ClientRequest::append_header);

@@ -84,8 +84,8 @@ impl NodeClient {
     #[doc(hidden)]
     pub const TRANSFER: Duration = Duration::from_secs(3_600);
 
-    /// `make` is called when the node is first asked, because it is slow: the defaults of OpenSSL and of the HTTP
-    /// client both read all CAs of the system, though none of them is trusted here.
+    /// `make` is called when the node is first asked, because setting up TLS takes time, and most commands ask
+    /// only one of a user's nodes.
     #[doc(hidden)]
     pub fn new(url: NodeUrl, make: impl FnOnce() -> HttpClient + 'static) -> Self {
         let make: Box<dyn FnOnce() -> HttpClient> = Box::new(make);

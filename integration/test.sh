@@ -87,8 +87,12 @@ test_others_in_rust() {
     cargo test --locked "${unity_build[@]}"
 }
 
-# The simulator's fixed seeds are one long test, so they run beside all others.
-test_simulator() { tiers plain,tools --test promises; }
+# The simulator's fixed seeds are one long test without timeouts. So they use the time in which the journeys wait.
+test_simulator() {
+    renice -n 19 -p "$BASHPID" >/dev/null
+    tiers plain,tools --test promises
+}
+
 test_crates_and_journeys() { tiers plain,tools --tests --exclude minidlt-simulator; }
 
 readme() {

@@ -102,6 +102,7 @@ macro_rules! for_both_kinds {
     (@ $module:ident, $is_private:literal, $($name:ident: $($step:ident),+;)+) => {
         mod $module {$(
             #[test]
+            #[ignore = "full"]
             fn $name() {
                 let chain = super::Chain::start($is_private);
                 $(super::$step(&chain);)+

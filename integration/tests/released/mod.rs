@@ -289,8 +289,30 @@ fn released_network_is_restored_and_fetched() {
     });
 }
 
+/// The short form of the next test.
 #[test]
 #[ignore = "tools: needs faketime"]
+fn released_network_starts_and_commits() {
+    with_each(&commits(), "released::released_network_starts_and_commits", |mut cluster| {
+        has_the_same_id(&cluster);
+        assert_eq!(run(program(&[]).arg("verify").arg(cluster.node(0))), expected(&cluster, "verify"));
+
+        renew_certificates(&cluster);
+        cluster.start_all();
+        says_the_same(&cluster);
+        if has_private_records(&cluster) {
+            check_private_records(&cluster);
+        }
+
+        let before = cluster.wait_agreed();
+        let sale = cluster.network().join("sale.json").display().to_string();
+        done(&cluster, "trader", &["submit", "--wait", "--type", "trade", &sale]);
+        assert!(cluster.wait_agreed() > before);
+    });
+}
+
+#[test]
+#[ignore = "ci"]
 fn released_network_is_opened_and_continues() {
     with_each(&commits(), "released::released_network_is_opened_and_continues", |mut cluster| {
         has_the_same_id(&cluster);

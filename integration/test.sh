@@ -34,9 +34,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # All tiers but that of the released tests which assert a wrong result.
 RIGHT_TIERS=plain,tools,ci,full,long
 
-# Most tests wait for nodes most of the time, so there are more of them at once than cores. With still more, they would
-# wait for the disk.
-threads="$((2 * $(nproc)))"
+# Tests also wait for nodes, so there are more of them at once than cores. With still more, they would miss their timeouts.
+threads="$(($(nproc) + 1))"
 export RUST_TEST_THREADS="${RUST_TEST_THREADS:-$((threads < 8 ? threads : 8))}"
 
 profile=dev

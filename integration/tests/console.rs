@@ -67,7 +67,7 @@ fn console_limits_freezes_and_closes_a_book() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "full"]
 fn console_signs_several_definitions_at_once() {
     run(&mut tests(&network(), &["definitions"], "trader"));
 }

@@ -46,15 +46,13 @@ fn deepest_schema_check_and_record_fit_the_stacks_of_nodes_and_commands() {
     };
     // Sets the type with the largest depth that is accepted.
     let set_deepest = |name: &str, depths: &mut dyn Iterator<Item = usize>, definition: &dyn Fn(usize) -> Value| {
-        let mut refusals = 0;
-        for depth in depths {
+        for (refusals, depth) in depths.enumerate() {
             write("type.json", &definition(depth));
             let set = ["record-type", "set", name, "--from", "type.json"];
             match minidlt(&cluster, "admin", &set) {
                 (0, _) => return assert!(refusals > 0, "{name}: a deeper one than {depth} may be allowed"),
                 (_, said) => assert!(said.contains("nested") || said.contains("within each other"), "{said}"),
             }
-            refusals += 1;
         }
         panic!("{name}: no depth is accepted");
     };

@@ -29,7 +29,7 @@ node/launch.sh stop [--dir DIR]
   --consensus  what counts as agreement in a new network (bft unless given)
   --base-port  where the ports of a new network begin, ten a node (3401 unless given): for two side by side
   --detach     leave the nodes running; 'node/launch.sh stop' ends them
-  --release    use the optimised build: it runs several times as fast, and takes three times as long to compile
+  --release    use the optimised build: it runs several times as fast, and takes twice as long to compile
 
 Ctrl-C stops all nodes that it started. It can be run from any directory.
 Exit codes: 0 done, 1 failed, 2 wrong usage, 130 ended by Ctrl-C (129: by SIGHUP, 143: by SIGTERM).
@@ -75,7 +75,7 @@ build() (
         say "using the optimised build; on two cores, it first compiles for about half an hour"
         cargo_build ${CARGO_FLAGS:-} --release -p minidlt
     else
-        say "using the development build; on two cores, it first compiles for about ten minutes"
+        say "using the development build; on two cores, it first compiles for about 15 minutes"
         # All crates, so that `cargo build` has nothing left to do.
         cargo_build ${CARGO_FLAGS:-}
     fi

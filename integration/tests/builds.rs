@@ -26,6 +26,7 @@ fn program_says_which_build_it_is() {
     assert_eq!(run(program(&[]).arg("--version")), format!("minidlt {VERSION}{remark}\n"));
 
     let cluster = Cluster::start(1, Mode::Bft);
+    until("the node has started", || cluster.log(0).contains("serves its API"));
     let log = cluster.log(0);
     assert_eq!(log.matches(&format!("minidlt {VERSION}, {build} build")).count(), 1, "{log}");
 

@@ -48,7 +48,6 @@ impl Start {
         let log_format = settings.log_format;
         logging::to_stderr(settings.log_level, log_format);
         panic_hook::install();
-        log_build();
         settings.warnings.iter().for_each(|warning| warn!("{warning}"));
         if settings.core_dumps {
             allow_core_dumps();
@@ -70,6 +69,8 @@ async fn serve(settings: Settings, vote_from: Option<Height>) -> Result<(), Fail
     let mut interrupts = Interrupts::listen_beside_hang_up()?;
     let mut hang_up = signal(SignalKind::hangup())?;
     let node = wiring::start(settings, console::FILES, vote_from).await?;
+    // Only now, so that a start that fails prints nothing but its cause.
+    log_build();
     info!(address:% = node.api; "{me} of network {network} serves its API at https://{}", node.api);
     let why = told_to_end(&node, &mut interrupts, &mut hang_up).await;
     service::tell_stopping();

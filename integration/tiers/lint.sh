@@ -28,14 +28,18 @@ features() {
 
 # same_features: cargo compiles a dependency once for each set of features, and with it all crates that depend on it.
 same_features() {
-    local all crate other
+    local all crate edges other
     all="$(features --workspace)"
     other="$(comm -23 <(features -p minidlt --edges normal,build) <(echo "$all"))"
     [ -z "$other" ] || die "tests turn on more features of these; turn them on in Cargo.toml:"$'\n'"$other"
 
-    for crate in minidlt-{rules,proofs,engine}; do
-        other="$(comm -23 <(features -p "$crate") <(echo "$all"))"
-        [ -z "$other" ] || die "$crate alone has fewer features of these; see protocol/same-features/lib.rs:"$'\n'"$other"
+    # Build scripts and macros have copies of their own, which can hide a difference. So the second round is without them.
+    for edges in normal,build,dev normal,dev,no-proc-macro; do
+        all="$(features --workspace --edges "$edges")"
+        for crate in minidlt-{rules,proofs,engine}; do
+            other="$(comm -23 <(features -p "$crate" --edges "$edges") <(echo "$all"))"
+            [ -z "$other" ] || die "$crate alone lacks features of these; see protocol/same-features/lib.rs:"$'\n'"$other"
+        done
     done
 }
 
